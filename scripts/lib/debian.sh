@@ -119,6 +119,8 @@ make_root() {
 	apt_settings >"$folder/etc/apt/apt.conf.d/90machine"
 	printf 'deb %s %s main\n' "$uri" "$suite" >"$folder/etc/apt/sources.list"
 	[ -z "$extra" ] || printf 'deb %s %s main\n' "$uri" "$extra" >>"$folder/etc/apt/sources.list"
+	# A root is disposable, so dpkg need not wait for the disk.
+	echo force-unsafe-io >"$folder/etc/dpkg/dpkg.cfg.d/disposable"
 	# Debian starts a service as it installs it.
 	printf '#!/bin/sh\nexit 101\n' >"$folder/usr/sbin/policy-rc.d"
 	chmod +x "$folder/usr/sbin/policy-rc.d"
@@ -169,4 +171,29 @@ make_php() {
 	make -j"$(nproc)" >make.log 2>&1 || { tail -n 40 make.log; return 1; }
 	make install INSTALL_ROOT="$source/installed" >install.log 2>&1 || { tail -n 40 install.log; return 1; }
 	cp -R "$source/installed${folder%.new}/." "$folder" && cd / && rm -rf "$source"
+}
+
+# What a root needs beside a PHP of some version to build and test in.
+root_packages="gcc make autoconf pkg-config libhiredis-dev libssl-dev openssl libcmocka-dev git iproute2 iptables libfaketime
+	liblua5.1-0-dev php-parser procps ca-certificates mandoc man-db nutcracker"
+
+# The three things that scripts/matrix keeps in the cache. Each sets $cached.
+cached_debian_13() {
+	local packages="php-dev php-cli php-fpm php-sqlite3 redis-server valkey-server $root_packages
+		composer unzip php-curl php-mbstring php-pgsql php-xml postgresql php-mysql mariadb-server"
+	cached debian-13 "$packages" make_root trixie "$packages" ''
+}
+
+cached_debian_newest() {
+	local version packages="valkey-server redis-server $root_packages" extra=(redis-server)
+	for version in 8.5 8.6; do
+		extra+=("php$version-dev php$version-cli php$version-fpm php$version-sqlite3")
+	done
+	cached debian-newest "$packages ${extra[*]}" make_root sid "$packages" experimental "${extra[@]}"
+}
+
+cached_zts_php() {
+	local version
+	version=$("$PHP_CONFIG" --version | cut -d. -f1,2)
+	cached "php-$version-zts-debug" "$php_switches $(cc --version | head -n 1)" make_php "$version"
 }
