@@ -74,6 +74,7 @@ The first version. See CHANGELOG.md.
   <file name="src/core/call/client.c" role="src"/>
   <file name="src/core/call/exchange.c" role="src"/>
   <file name="src/core/call/masters.c" role="src"/>
+  <file name="src/core/call/masters_merge.c" role="src"/>
   <file name="src/core/call/outages.c" role="src"/>
   <file name="src/core/call/retry.c" role="src"/>
   <file name="src/core/call/rl_call.h" role="src"/>

@@ -2,6 +2,7 @@
 
 #include "../base/rl_clock.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -45,6 +46,13 @@ int rl_slot_of(rl_slice key)
 		crc = (crc << 4 ^ table[(crc >> 12 ^ byte) & 15]) & 0xffff;
 	}
 	return (int) (crc & (RL_SLOTS - 1));
+}
+
+void rl_masters_revise(rl_masters *masters)
+{
+	static _Atomic uint64_t last_revision;
+
+	masters->revision = atomic_fetch_add(&last_revision, 1) + 1;
 }
 
 int rl_masters_place(rl_masters *masters, const char *host, int port)
@@ -234,6 +242,7 @@ static void send_again(rl_buffer *releases, rl_endpoint *server, rl_pool *pool)
 void rl_masters_set(rl_masters *masters, rl_endpoint *server, rl_pool *pool)
 {
 	if (masters->last_master != server) {
+		rl_masters_revise(masters);
 		send_again(&masters->releases[1], server, pool);
 		send_again(&masters->releases[0], server, pool);
 	}
@@ -247,6 +256,14 @@ bool rl_masters_want_sentinels(rl_masters *masters, int64_t moment)
 	}
 	masters->ask_at = moment + ASK_EVERY_US;
 	return true;
+}
+
+rl_endpoint *rl_masters_owner(const rl_masters *masters, int slot)
+{
+	if (masters->owners == NULL) {
+		return masters->can_change ? masters->last_master : masters->dsn;
+	}
+	return masters->owners[slot] == 0 ? NULL : masters->servers[masters->owners[slot] - 1].endpoint;
 }
 
 rl_endpoint *rl_masters_route(rl_masters *masters, int slot, int64_t moment)
@@ -301,6 +318,7 @@ rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redi
 	/* Only the owner of a slot says ASK. */
 	owner = redirection->asks ? rl_masters_place(masters, answered->host, answered->port) : place;
 	masters->owners[redirection->slot] = (uint16_t) (owner + 1);
+	rl_masters_revise(masters);
 	if (moment < masters->servers[place].spared_until) {
 		return NULL;
 	}

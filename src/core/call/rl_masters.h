@@ -31,6 +31,8 @@ typedef struct rl_masters {
 	bool supposed;            /* only the DSN says that this is a cluster: ask before anything is run there */
 	bool changed;             /* since CLUSTER SLOTS was answered */
 	int64_t ask_at;
+	uint64_t revision;        /* orders the changes to all maps of the process; 0: nothing was learned yet */
+	uint64_t merged;          /* the revision of the map that was merged into this one last */
 } rl_masters;
 
 /* Which slot a key belongs to, https://redis.io/docs/reference/cluster-spec/. */
@@ -62,6 +64,16 @@ static inline bool rl_masters_is_cluster(const rl_masters *masters)
 
 /* The server has said that it is a node of a cluster. */
 void rl_masters_become_cluster(rl_masters *masters);
+
+/*
+ * Adds what `from` knows to another thread's map of the same deployment. Where they disagree, the one that changed last
+ * wins. Takes constant time if `from` has not changed since the last merge. Neither thread may use its map meanwhile; the
+ * endpoints of `into` stay valid. NULL is allowed for both.
+ */
+void rl_masters_merge(rl_masters *into, const rl_masters *from);
+
+/* The last known master of a slot, even if it has failed since. No I/O and no side effect. NULL: unknown. */
+rl_endpoint *rl_masters_owner(const rl_masters *masters, int slot);
 
 /*
  * The server to ask for a slot: its master, or somebody who may know better if that one is not known or failed a short

@@ -17,4 +17,7 @@ typedef struct rl_server {
 /* The place of the server in masters->servers; it is added if it is new. -1: no memory. */
 int rl_masters_place(rl_masters *masters, const char *host, int port);
 
+/* Records that the map has changed, for rl_masters_merge(). */
+void rl_masters_revise(rl_masters *masters);
+
 #endif

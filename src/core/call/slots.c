@@ -149,6 +149,7 @@ bool rl_masters_learn(rl_masters *masters, const rl_reply *reply, const rl_endpo
 		return false;
 	}
 	masters->changed = false;
+	rl_masters_revise(masters);
 	for (int i = 0; i < masters->server_count; i++) {
 		masters->servers[i].listed = false;
 	}

@@ -298,6 +298,27 @@ static void only_so_many_unused_clusters_are_remembered(void **state)
 	assert_int_equal(count, 9);
 }
 
+static void a_merge_keeps_the_newer_owner_and_fills_the_gaps(void **state)
+{
+	fixture *f = *state;
+	rl_endpoint *dsn = rl_endpoint_copy(f->dsn);
+	fixture thread = {.dsn = dsn, .masters = rl_masters_find(NULL, dsn)};
+
+	follow(f, "MOVED 7 b:2", 0);
+	follow(f, "MOVED 8 b:2", 0);
+	follow(&thread, "MOVED 7 c:3", 0);
+	rl_masters_merge(thread.masters, f->masters);
+	assert_route(&thread, 7, 0, "c:3");
+	assert_route(&thread, 8, 0, "b:2");
+	assert_ptr_not_equal(rl_masters_owner(thread.masters, 8), rl_masters_owner(f->masters, 8));
+	assert_null(rl_masters_owner(thread.masters, 9));
+	follow(f, "MOVED 7 d:4", 0);
+	rl_masters_merge(thread.masters, f->masters);
+	assert_route(&thread, 7, 0, "d:4");
+	rl_masters_release(thread.masters);
+	rl_endpoint_release(dsn);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -313,6 +334,7 @@ int main(void)
 		TEST(others_are_asked_before_a_server_that_failed),
 		TEST(a_silent_server_is_spared_for_a_part_of_the_timeout),
 		cmocka_unit_test(seeds_are_asked_in_any_order),
+		TEST(a_merge_keeps_the_newer_owner_and_fills_the_gaps),
 		TEST(only_so_many_unused_clusters_are_remembered),
 	};
 
