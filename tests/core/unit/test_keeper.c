@@ -198,15 +198,15 @@ static void it_ends_with_its_time(void **state)
 	assert_int_equal(acquire(f, 0), RL_OK);
 	keep(&f->lock, f->client, 50 * S);
 	atomic_store(&f->lock.kept->listens, true);
-	pass(44 * S);
+	pass(50 * S - 1);
 	assert_int_equal(told, 0);
-	pass(2 * S);
-	assert_true(told > 0);
+	pass(20 * MS);
+	assert_true(told > 0 && is_held(f));
 	assert_int_equal(rl_kept_get_state(f->lock.kept), RL_KEPT_TIME_IS_UP);
-	pass(5 * S);
+	pass(5500 * MS);
 	assert_false(is_held(f));
 	/* The others need not wait for longer. */
-	assert_in_range(sim_now - began, 50 * S, 52 * S);
+	assert_in_range(sim_now - began, 55 * S, 56 * S);
 	assert_holder("nobody");
 }
 
