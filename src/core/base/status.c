@@ -80,7 +80,7 @@ rl_status rl_error_set_reply(rl_error *error, const char *where, const char *tex
 		/* Of a command inside a script, Redis 7.0 does not say which one it is. */
 		snprintf(error->message + used, sizeof(error->message) - used,
 			" (redislock needs +eval +evalsha +blpop +del +exists +get +incr +llen +lpop +lpush +lrange +ltrim +pexpire +pexpireat "
-			"+pttl +rpush +set +time +zadd +zcard +zrange +zrem +zremrangebyscore +zscore, on a quorum also +info, on a cluster +asking +cluster|slots, with replicas +wait: see docs/operations.md; ACL LOG on the server names the one that is missing)");
+			"+pttl +rpush +set +time +zadd +zcard +zrange +zrem +zremrangebyscore +zscore, on a quorum also +info, on a cluster +asking +cluster|slots, with replicas +wait: see docs/redis-setup.md; ACL LOG on the server names the one that is missing)");
 	}
 	return RL_SERVER;
 }

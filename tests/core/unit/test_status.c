@@ -153,9 +153,9 @@ static void a_missing_permission_names_the_documentation(void **state)
 	(void) state;
 	assert_string_equal(error.code, "NOPERM");
 	assert_contains(error.message, "'evalsha'");
-	assert_contains(error.message, "docs/operations.md");
+	assert_contains(error.message, "docs/redis-setup.md");
 	error = reply_error_text("NOPERMISSION x");
-	assert_contains_not(error.message, "docs/operations.md");
+	assert_contains_not(error.message, "docs/redis-setup.md");
 }
 
 /* The hint is appended to a message that may be full already. */
