@@ -21,10 +21,41 @@ static int replaced_by[SIM_NODES];  /* the replica that took its place, of which
 static bool failing;                /* the others have noticed that the master is gone, and have not replaced it yet */
 static bool settled;
 static int64_t named_since;
+static int address_changes;
+static bool stale_is_silent;
 
 static bool is_sentinel(const node *node)
 {
 	return node_number(node) >= cluster_servers();
+}
+
+int cluster_port(int number)
+{
+	return CLUSTER_PORT + address_changes * SIM_NODES + number;
+}
+
+int cluster_node_at(int port)
+{
+	return (port - CLUSTER_PORT) % SIM_NODES;
+}
+
+bool cluster_is_stale(int port, bool *silent)
+{
+	if (port < CLUSTER_PORT + SIM_NODES || port >= cluster_port(0)) {
+		return false;
+	}
+	*silent = stale_is_silent;
+	return true;
+}
+
+void cluster_change_addresses(bool silent)
+{
+	address_changes++;
+	stale_is_silent = silent;
+	sim_trace("   cluster: the ports begin at %d now; the old ones %s", cluster_port(0), silent ? "are silent" : "refuse");
+	for (int i = 0; i < cluster_servers(); i++) {
+		node_cut_connections(&node_all[i], silent);
+	}
 }
 
 int cluster_home(void)
@@ -70,7 +101,7 @@ static void send_away(node *node)
 			continue;
 		}
 		snprintf(text, sizeof(text), "-MOVED %d 127.0.0.1:%d\r\n",
-			rl_slot_of(rl_slice_make(wire->block_keys[0], wire->block_key_lengths[0])), CLUSTER_PORT + node->owner);
+			rl_slot_of(rl_slice_make(wire->block_keys[0], wire->block_key_lengths[0])), cluster_port(node->owner));
 		node_unblock(node, wire, text);
 	}
 }
@@ -453,6 +484,7 @@ void cluster_begin(void)
 	target = -1;
 	settled = failing = false;
 	named_since = 0;
+	address_changes = 0;
 	for (int i = 0; i < sim_profile.nodes; i++) {
 		node *node = &node_all[i];
 
@@ -461,7 +493,7 @@ void cluster_begin(void)
 		node->follows = -1;
 		node->joins = node->importing = node->migrating = node->receives = false;
 		node->writes = node->imported = 0;
-		node->replicated_since = 0;
+		node->replicated_since = node->lags_until = 0;
 		/* Leases and lost fences move with the difference of their clocks: docs/guarantees.md. */
 		node->offset = node_all[0].offset;
 		node->rate = node_all[0].rate;

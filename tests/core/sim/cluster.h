@@ -2,7 +2,8 @@
  * Several servers, one of which has the lock at a time: a cluster whose slots move, or a master behind sentinels. Masters
  * have replicas that lag, and are replaced by them. Each server hears in its own time who has the lock now.
  *
- * All slots move together, but for a few that nobody uses. Facts: getNodeByQuery() in cluster.c of Redis 7.0.
+ * All slots move together, but for a few that nobody uses, unless the profile is sharded.
+ * Facts: getNodeByQuery() in cluster.c of Redis 7.0.
  */
 #ifndef CLUSTER_H
 #define CLUSTER_H
@@ -14,6 +15,22 @@
 enum { CLUSTER_PORT = 7000 };
 
 void cluster_begin(void);
+
+/*
+ * Every server gets a new address and loses its connections. CLUSTER_PORT + n still leads to server n, as a host name
+ * would, but is no longer announced. silent: the previous addresses drop packets instead of refusing them.
+ */
+void cluster_change_addresses(bool silent);
+
+/* The port that is announced for a server, and the server that has or had a port. */
+int cluster_port(int number);
+int cluster_node_at(int port);
+
+/* Whether nobody listens on this port any more; if so, *silent says whether it drops packets. */
+bool cluster_is_stale(int port, bool *silent);
+
+/* With sim_profile.sharded, the master that has this key at the start. Otherwise 0. */
+int cluster_shard(store_text key);
 
 /* The server that has the lock, whoever else believes that it has. */
 int cluster_home(void);

@@ -19,7 +19,7 @@ static void redirect(wire *wire, const char *how, store_text key, int to)
 
 	sim_counts[SIM_REDIRECTED]++;
 	snprintf(text, sizeof(text), "-%s %d 127.0.0.1:%d\r\n", how, rl_slot_of(rl_slice_make(key.data, key.length)),
-		CLUSTER_PORT + to);
+		cluster_port(to));
 	sim_trace("n%d tells c%d: %.*s", wire->node, wire->client, (int) strlen(text) - 2, text);
 	reply(wire, text);
 }
@@ -31,10 +31,27 @@ static void refuse(wire *wire, const char *text)
 	reply(wire, text);
 }
 
+static int shard_size(void)
+{
+	return (RL_SLOTS + sim_profile.masters - 1) / sim_profile.masters;
+}
+
+int cluster_shard(store_text key)
+{
+	return sim_profile.sharded ? rl_slot_of(rl_slice_make(key.data, key.length)) / shard_size() : 0;
+}
+
+/* As this node sees it. */
+static int master_of(const node *node, int shard)
+{
+	return shard == 0 ? node->owner : shard;
+}
+
 bool cluster_turns_away(node *node, wire *wire, const store_text *keys, int count)
 {
 	const int number = node_number(node);
 	const bool asking = wire->asking;
+	const int owner = master_of(node, cluster_shard(keys[0]));
 	int missing = 0;
 
 	wire->asking = false;
@@ -57,16 +74,47 @@ bool cluster_turns_away(node *node, wire *wire, const store_text *keys, int coun
 		redirect(wire, "ASK", keys[0], cluster_target());
 		return true;
 	}
-	if (node->owner == number || (node->importing && asking)) {
+	if (owner == number || (node->importing && asking)) {
 		return false;
 	}
-	redirect(wire, "MOVED", keys[0], node->owner);
+	redirect(wire, "MOVED", keys[0], owner);
 	return true;
 }
 
 static int write_server(char *text, size_t size, int number)
 {
-	return snprintf(text, size, "*4\r\n$9\r\n127.0.0.1\r\n:%d\r\n$2\r\nid\r\n*0\r\n", CLUSTER_PORT + number);
+	return snprintf(text, size, "*4\r\n$9\r\n127.0.0.1\r\n:%d\r\n$2\r\nid\r\n*0\r\n", cluster_port(number));
+}
+
+static size_t write_range(char *text, size_t size, int master, int first, int last)
+{
+	int replicas = 0;
+	size_t used;
+
+	for (int i = 0; i < cluster_servers(); i++) {
+		replicas += node_all[i].follows == master;
+	}
+	used = (size_t) snprintf(text, size, "*%d\r\n:%d\r\n:%d\r\n", 3 + replicas, first, last);
+	used += (size_t) write_server(text + used, size - used, master);
+	for (int i = 0; i < cluster_servers(); i++) {
+		if (node_all[i].follows == master) {
+			used += (size_t) write_server(text + used, size - used, i);
+		}
+	}
+	return used;
+}
+
+static void tell_shards(const node *node, wire *wire)
+{
+	char text[2048];
+	size_t used = (size_t) snprintf(text, sizeof(text), "*%d\r\n", sim_profile.masters);
+
+	for (int i = 0; i < sim_profile.masters; i++) {
+		int end = i + 1 == sim_profile.masters ? RL_SLOTS : (i + 1) * shard_size();
+
+		used += write_range(text + used, sizeof(text) - used, master_of(node, i), i * shard_size(), end - 1);
+	}
+	wire_reply(wire, text, used);
 }
 
 /* Every master has a slot of its own that nobody uses, and the owner all the others. */
@@ -81,21 +129,10 @@ static void tell_slots(const node *node, wire *wire)
 	}
 	used = (size_t) snprintf(text, sizeof(text), "*%d\r\n", count);
 	for (int i = 0; i < cluster_servers(); i++) {
-		int replicas = 0;
-
-		if (node_all[i].follows >= 0 && i != node->owner) {
-			continue;
-		}
-		for (int j = 0; j < cluster_servers(); j++) {
-			replicas += node_all[j].follows == i;
-		}
-		used += (size_t) snprintf(text + used, sizeof(text) - used, "*%d\r\n:%d\r\n:%d\r\n", 3 + replicas,
-			i == node->owner ? SIM_NODES : i, i == node->owner ? RL_SLOTS - 1 : i);
-		used += (size_t) write_server(text + used, sizeof(text) - used, i);
-		for (int j = 0; j < cluster_servers(); j++) {
-			if (node_all[j].follows == i) {
-				used += (size_t) write_server(text + used, sizeof(text) - used, j);
-			}
+		if (i == node->owner) {
+			used += write_range(text + used, sizeof(text) - used, i, SIM_NODES, RL_SLOTS - 1);
+		} else if (node_all[i].follows < 0) {
+			used += write_range(text + used, sizeof(text) - used, i, i, i);
 		}
 	}
 	wire_reply(wire, text, used);
@@ -112,7 +149,7 @@ bool cluster_run(node *node, wire *wire, const store_text *arguments)
 	}
 	switch (sim_profile.cluster ? which : 4) {
 		case 0:
-			tell_slots(node, wire);
+			(sim_profile.sharded ? tell_shards : tell_slots)(node, wire);
 			return true;
 		case 1:
 			wire->asking = true;
@@ -126,7 +163,7 @@ bool cluster_run(node *node, wire *wire, const store_text *arguments)
 			}
 			return true;
 		case 3:
-			snprintf(text, sizeof(text), "*2\r\n$9\r\n127.0.0.1\r\n$4\r\n%d\r\n", CLUSTER_PORT + node->owner);
+			snprintf(text, sizeof(text), "*2\r\n$9\r\n127.0.0.1\r\n$4\r\n%d\r\n", cluster_port(node->owner));
 			reply(wire, text);
 			return true;
 		default:

@@ -45,6 +45,9 @@ void cluster_replicate(const node *master)
 	if (sim_profile.replicas == 0 && sim_chance(20)) {
 		lag = sim_spread(lag, SIM_S);
 	}
+	if (replica->lags_until > sim_now) {
+		lag += replica->lags_until - sim_now;
+	}
 	events_add(sim_now + lag, EVENT_REPLICATED, node_number(replica), replica->stream, 0);
 }
 
@@ -98,8 +101,8 @@ void cluster_arrive(node *replica)
 
 void cluster_wrote(node *node, wire *wire)
 {
-	/* A replica has refused it. */
-	if (sim_profile.cluster && !node->store.read_only) {
+	/* WAIT covers only the writes of its own connection, and a script that changed nothing is no write. */
+	if (sim_profile.cluster && node->store.dirty) {
 		wire->written = ++node->writes;
 		cluster_replicate(node);
 	}

@@ -305,6 +305,7 @@ static void run_script(node *node, wire *wire, const store_text *arguments, int 
 	}
 	node->known[id] = true;
 	node->store.time_us = node_clock(node);
+	node->store.dirty = false;
 	reply.length = 0;
 	rules_before_script(node, (rl_script_id) id, arguments + 3);
 	script_run((rl_script_id) id, &node->store, arguments + 3, keys, count - 3, &reply);
@@ -338,6 +339,10 @@ static void run_command(node *node, wire *wire, const store_text *arguments, int
 		reply_text(wire, info);
 	} else if (name.length == 6 && memcmp(name.data, "SELECT", 6) == 0) {
 		reply_text(wire, "+OK\r\n");
+	} else if (name.length == 4 && memcmp(name.data, "ROLE", 4) == 0) {
+		reply_text(wire, sim_profile.cluster && node->follows >= 0
+			? "*5\r\n$5\r\nslave\r\n$9\r\n127.0.0.1\r\n:0\r\n$9\r\nconnected\r\n:0\r\n"
+			: "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n");
 	} else if (!cluster_run(node, wire, arguments)) {
 		fprintf(stderr, "tests/core/sim: the model of Redis does not know the command %.*s\n", (int) name.length, name.data);
 		abort();

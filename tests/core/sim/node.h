@@ -48,6 +48,7 @@ typedef struct node {
 	int64_t replicated_since;  /* when its replica had everything for the first time */
 	uint32_t stream;           /* counts what it has followed */
 	bool receives;             /* what its master had a moment ago is on its way */
+	int64_t lags_until;        /* it stays connected to its master, and gets no new write before then */
 	store coming;
 	node_grant coming_grant;
 	int64_t coming_writes;
@@ -74,6 +75,11 @@ void node_block_is_over(wire *wire, uint32_t block);
 /* node_failures.c: the fault that waits in wire->strike, if it is for that phase of its command. */
 void node_strike(wire *wire, int phase);
 void node_event(const event *event);
+
+/* The same failures, planned. silent: clients get neither a reset nor a refusal. */
+void node_crash(node *node, int64_t down, bool silent);
+void node_hang(node *node, int64_t until);
+void node_cut_connections(node *node, bool silent);
 
 /* Everything that is down, hangs or is full works again. */
 void node_heal_all(void);

@@ -30,20 +30,8 @@ static void lose_memory(node *node, bool all)
 	node->grant.operation = -1;
 }
 
-static void crash(node *node, bool all)
+void node_cut_connections(node *node, bool silent)
 {
-	int64_t down = sim_chance(50) ? sim_spread(100, 20 * SIM_MS) : faults_long_time();
-	bool silent = sim_chance(30);
-
-	if (!node->up) {
-		return;
-	}
-	sim_counts[SIM_CRASHES]++;
-	sim_trace("n%d crashes%s, for %.3f ms", node_number(node), silent ? " without a word" : "", (double) down / SIM_MS);
-	node->up = false;
-	node->silent = silent;
-	node->hangs = false;
-	node->life++;
 	for (int i = 0; i < WIRE_MOST; i++) {
 		wire *wire = &wire_all[i];
 
@@ -53,10 +41,31 @@ static void crash(node *node, bool all)
 			node_close(node, wire, WIRE_RESET, silent);
 		}
 	}
-	lose_memory(node, all);
+}
+
+void node_crash(node *node, int64_t down, bool silent)
+{
+	if (!node->up) {
+		return;
+	}
+	sim_counts[SIM_CRASHES]++;
+	sim_trace("n%d crashes%s, for %.3f ms", node_number(node), silent ? " without a word" : "", (double) down / SIM_MS);
+	node->up = false;
+	node->silent = silent;
+	node->hangs = false;
+	node->life++;
+	node_cut_connections(node, silent);
+	lose_memory(node, sim_profile.lose_all);
 	faults_disturbed_all(sim_now + down + 4 * sim_profile.delay_most);
 	cluster_lost_sight(node);
 	events_add(sim_now + down, EVENT_RESTARTS, node_number(node), node->life, 0);
+}
+
+static void crash(node *node)
+{
+	int64_t down = sim_chance(50) ? sim_spread(100, 20 * SIM_MS) : faults_long_time();
+
+	node_crash(node, down, sim_chance(30));
 }
 
 static void restart(node *node)
@@ -76,10 +85,8 @@ static void restart(node *node)
 	cluster_sees_again(node, true);
 }
 
-static void hang(node *node)
+void node_hang(node *node, int64_t until)
 {
-	int64_t until = sim_now + faults_long_time();
-
 	sim_counts[SIM_HANGS]++;
 	sim_trace("n%d hangs until %.6f", node_number(node), (double) until / SIM_S);
 	node->hangs = true;
@@ -129,15 +136,15 @@ void node_strike(wire *wire, int phase)
 		case FAULT_CRASH:
 			if (sim_profile.lose_all) {
 				for (int i = 0; i < sim_profile.nodes; i++) {
-					crash(&node_all[i], true);
+					crash(&node_all[i]);
 				}
 			} else {
-				crash(node, false);
+				crash(node);
 			}
 			break;
 		case FAULT_HANG:
 			if (node->up && !node->hangs) {
-				hang(node);
+				node_hang(node, sim_now + faults_long_time());
 			}
 			break;
 		case FAULT_FULL:

@@ -49,6 +49,7 @@ typedef struct profile {
 	bool permits;
 	int nodes;
 	int masters;                /* of a cluster; the nodes after them are replicas */
+	bool sharded;               /* each master has an equal range of slots; only the first one can be replaced */
 	int sentinels;              /* the last of the nodes; 0: none, it is a cluster */
 	int replicas;               /* how many have to acknowledge a lock */
 	profile_changes changes;

@@ -156,6 +156,7 @@ static store_result set(store *store, const store_text *arguments, int count)
 	key->type = STORE_IS_TEXT;
 	memcpy(key->text, arguments[2].data, arguments[2].length);
 	key->text_length = arguments[2].length;
+	store->dirty = true;
 	key->expires_ms = keep ? key->expires_ms : expires;
 	return result;
 }
@@ -183,6 +184,7 @@ static store_result count_keys(store *store, const store_text *names, int count,
 
 		found += key != NULL;
 		if (key != NULL && delete) {
+			store->dirty = true;
 			remove_key(store, key);
 		}
 	}
@@ -217,6 +219,7 @@ static store_result expire(store *store, const store_text *arguments, int count)
 			return integer(0);
 		}
 	}
+	store->dirty = true;
 	if (expires <= time_ms(store)) {
 		remove_key(store, key);
 	} else {
@@ -259,6 +262,7 @@ static void insert_item(store_key *key, int at, store_text text, int64_t score)
 
 static void remove_item(store *store, store_key *key, int at)
 {
+	store->dirty = true;
 	key->item_count--;
 	memmove(&key->items[at], &key->items[at + 1], sizeof(key->items[0]) * (size_t) (key->item_count - at));
 	if (key->item_count == 0) {
@@ -277,6 +281,7 @@ static store_result push(store *store, const store_text *arguments, int count)
 	for (int i = 2; i < count; i++) {
 		insert_item(key, key->item_count, arguments[i], 0);
 	}
+	store->dirty = true;
 	return integer(key->item_count);
 }
 
@@ -288,6 +293,7 @@ static store_result keep_last(store *store, store_text name)
 	if (key != NULL && key->item_count > 1) {
 		key->items[0] = key->items[key->item_count - 1];
 		key->item_count = 1;
+		store->dirty = true;
 	}
 	return (store_result) {.kind = STORE_OK};
 }
@@ -376,6 +382,7 @@ static store_result add_scored(store *store, const store_text *arguments, int co
 		if (at >= 0 && greater && score <= key->items[at].score) {
 			continue;
 		}
+		store->dirty = store->dirty || at < 0 || score != key->items[at].score;
 		if (at >= 0) {
 			key->item_count--;
 			memmove(&key->items[at], &key->items[at + 1], sizeof(key->items[0]) * (size_t) (key->item_count - at));
@@ -442,7 +449,9 @@ void store_move(store *to, store *from, store_key *key)
 
 static bool writes(store_text name)
 {
-	static const char *const readers[] = {"GET", "TIME", "PTTL", "EXISTS", "LLEN", "LRANGE", "ZCARD", "ZRANGE", "ZSCORE"};
+	static const char *const readers[] = {
+		"GET", "TIME", "PTTL", "PEXPIRETIME", "EXISTS", "LLEN", "LRANGE", "ZCARD", "ZRANGE", "ZSCORE"
+	};
 
 	for (size_t i = 0; i < sizeof(readers) / sizeof(readers[0]); i++) {
 		if (is(name, readers[i])) {
@@ -467,6 +476,11 @@ store_result store_run(store *store, const store_text *arguments, int count)
 	}
 	if (is(name, "TIME") && count == 1) {
 		return (store_result) {.kind = STORE_TIME, .integer = store->time_us};
+	}
+	if (is(name, "PEXPIRETIME") && count == 2) {
+		store_result result = left(store, arguments[1]);
+
+		return result.integer < 0 ? result : integer(time_ms(store) + result.integer);
 	}
 	if (is(name, "PTTL") && count == 2) {
 		return left(store, arguments[1]);

@@ -55,6 +55,7 @@ typedef struct store {
 	int64_t time_us;    /* the server's clock: set before every command, and standing still during a script */
 	bool full;          /* commands that need memory fail */
 	bool read_only;     /* commands that write fail */
+	bool dirty;         /* a command has changed something: only such commands are replicated */
 } store;
 
 typedef enum store_kind {

@@ -77,8 +77,8 @@ int __wrap_connect(int fd, const struct sockaddr *address, socklen_t length)
 		return -1;
 	}
 	/* The path of node 2 is "/2", and in a cluster its port says so. */
-	wire_connect(get_wire(fd), address->sa_family == AF_INET
-		? ntohs(((const struct sockaddr_in *) address)->sin_port) - CLUSTER_PORT
+	get_wire(fd)->port = address->sa_family == AF_INET ? ntohs(((const struct sockaddr_in *) address)->sin_port) : 0;
+	wire_connect(get_wire(fd), address->sa_family == AF_INET ? cluster_node_at(get_wire(fd)->port)
 		: atoi(((const struct sockaddr_un *) address)->sun_path + 1));
 	errno = EINPROGRESS;
 	return -1;

@@ -1,5 +1,6 @@
 #include "wire.h"
 
+#include "cluster.h"
 #include "faults.h"
 #include "node.h"
 #include "process.h"
@@ -74,6 +75,7 @@ int wire_new(int client)
 	wire->used = wire->client_open = wire->room = true;
 	wire->client = client;
 	wire->node = -1;
+	wire->port = 0;
 	wire->connecting = wire->refused = wire->orphan = wire->server_open = false;
 	clear(&wire->up);
 	clear(&wire->down);
@@ -407,6 +409,19 @@ static void down_event(wire *wire, const event *event)
 	}
 }
 
+static void syn_event(wire *wire)
+{
+	bool silent = node_all[wire->node].silent;
+
+	if (!cluster_is_stale(wire->port, &silent) && node_all[wire->node].up) {
+		/* The kernel answers, before the node does. */
+		plan(wire, &wire->down, EVENT_CONNECTED, faults_delay(), 0);
+		node_accept(wire);
+	} else if (!silent) {
+		plan(wire, &wire->down, EVENT_REFUSED, faults_delay(), 0);
+	}
+}
+
 void wire_event(const event *event)
 {
 	wire *wire = &wire_all[event->subject];
@@ -416,13 +431,7 @@ void wire_event(const event *event)
 	}
 	switch (event->kind) {
 		case EVENT_SYN:
-			if (node_all[wire->node].up) {
-				/* The kernel answers, before the node does. */
-				plan(wire, &wire->down, EVENT_CONNECTED, faults_delay(), 0);
-				node_accept(wire);
-			} else if (!node_all[wire->node].silent) {
-				plan(wire, &wire->down, EVENT_REFUSED, faults_delay(), 0);
-			}
+			syn_event(wire);
 			break;
 		case EVENT_CONNECTED:
 			wire->connecting = false;

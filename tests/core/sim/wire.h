@@ -41,6 +41,7 @@ typedef struct wire {
 	bool used;
 	uint32_t generation;
 	int client, node;
+	int port;               /* 0: a unix socket */
 	bool connecting;
 	bool refused;
 	bool client_open;       /* the process has the descriptor */
