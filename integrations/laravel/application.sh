@@ -9,6 +9,7 @@ need_application() {
 	# Without it Composer asks for one thing after the other, which takes three times as long.
 	need php-curl php_has curl
 	need php-mbstring php_has mbstring
+	need php-zip php_has zip
 	need php-xml php_has dom
 	need php-sqlite3 php_has pdo_sqlite
 	need php-pgsql php_has pdo_pgsql

@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Console;
 
+use Composer\InstalledVersions;
 use Illuminate\Console\Command;
 use RedisLock\Laravel\LockStores;
 use Symfony\Component\Console\Input\ArgvInput;
@@ -29,11 +30,12 @@ final class ToolCommand extends Command
 			$this->error('The command-line tool needs the PHP extension "redislock". With redislock/polyfill there are php artisan redislock:inspect and redislock:release');
 			return self::INVALID;
 		}
-		// In a clone of redislock it is beside the packages, and in an application in vendor/bin.
-		$program = dirname(__DIR__, 4) . '/bin/redislock';
+		$package = InstalledVersions::isInstalled('redislock/cli') ? InstalledVersions::getInstallPath('redislock/cli') : null;
+		// In a clone of redislock it is beside the packages.
+		$program = ($package ?? dirname(__DIR__, 4)) . '/bin/redislock';
 		$program = is_file($program) ? $program : (new ExecutableFinder())->find('redislock');
 		if ($program === null) {
-			$this->error('The command-line tool "redislock" is not in the PATH: see "The command-line tool" in docs/operations.md of redislock');
+			$this->error('The command-line tool "redislock" is missing: composer require redislock/cli');
 			return self::INVALID;
 		}
 		$arguments = $this->input instanceof ArgvInput ? $this->input->getRawTokens(true) : (array) $this->argument('arguments');
