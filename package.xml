@@ -15,8 +15,8 @@ database write, it lets the database refuse the write of a worker whose lease is
 <date>2026-11-30</date>
 <time>12:00:00</time>
 <version>
- <release>1.0.0</release>
- <api>1.0.0</api>
+ <release>1.1.0</release>
+ <api>1.1.0</api>
 </version>
 <stability>
  <release>stable</release>
@@ -195,6 +195,10 @@ The first version. See CHANGELOG.md.
   <file name="src/php/grant.h" role="src"/>
   <file name="src/php/guard.c" role="src"/>
   <file name="src/php/guard.h" role="src"/>
+  <file name="src/php/holder.c" role="src"/>
+  <file name="src/php/holder.h" role="src"/>
+  <file name="src/php/interrupt.c" role="src"/>
+  <file name="src/php/interrupt.h" role="src"/>
   <file name="src/php/lock_methods.c" role="src"/>
   <file name="src/php/lock_object.c" role="src"/>
   <file name="src/php/lock_object.h" role="src"/>
@@ -208,6 +212,8 @@ The first version. See CHANGELOG.md.
   <file name="src/php/redislock_arginfo.h" role="src"/>
   <file name="src/php/runtime.c" role="src"/>
   <file name="src/php/runtime.h" role="src"/>
+  <file name="src/php/safe_point.c" role="src"/>
+  <file name="src/php/safe_point.h" role="src"/>
   <file name="src/php/servers.c" role="src"/>
   <file name="src/php/servers.h" role="src"/>
   <file name="src/php/settings.c" role="src"/>

@@ -7,6 +7,10 @@
 declare(strict_types=1);
 
 $stub = (string) file_get_contents(__DIR__ . '/../stubs/redislock.stub.php');
-preg_match_all('~^\t/\*\*(?:(?!\*/).)*\*/\n\t(?:interface|abstract class|class) .*?^\t}$~ms', $stub, $declarations);
-$code = preg_replace('~^\t~m', '', implode("\n\n", $declarations[0]));
+preg_match_all('~^\t/\*\*(?:(?!\*/).)*\*/\n\t(?:abstract )?(interface|class) (\w+).*?^\t}$~ms', $stub, $declarations);
+// Beside an older extension, FakeClient needs only those that the extension lacks.
+$code = implode("\n\n", array_map(
+	fn (string $declaration, string $kind, string $name): string => "if (!{$kind}_exists($name::class, false)) {\n$declaration\n}",
+	...$declarations,
+));
 echo "<?php\n/* Made by scripts/generate from stubs/redislock.stub.php: do not edit. */\nnamespace RedisLock;\n\n$code\n";

@@ -64,6 +64,31 @@ bool php_redislock_read_wait(uint32_t argument, double wait, int64_t *wait_ms)
 	return true;
 }
 
+bool php_redislock_read_callback(zend_execute_data *execute_data, php_redislock_callback *callback, int64_t *wait_ms)
+{
+	const uint32_t last = wait_ms == NULL ? 2 : 3;
+	double wait = 0, grace = 0;
+
+	ZEND_PARSE_PARAMETERS_START(1, last)
+		Z_PARAM_FUNC(callback->call, callback->cache)
+		Z_PARAM_OPTIONAL
+		if (wait_ms != NULL) {
+			Z_PARAM_DOUBLE(wait)
+		}
+		Z_PARAM_DOUBLE(grace)
+	ZEND_PARSE_PARAMETERS_END_EX(return false);
+
+	if ((wait_ms != NULL && !php_redislock_read_wait(2, wait, wait_ms)) || php_redislock_refuse_bool(last)) {
+		return false;
+	}
+	if (!(grace >= 0 && (grace <= RL_WAIT_MAX_SECONDS || isinf(grace)))) {
+		zend_argument_value_error(last, "must be from 0 to %.0f seconds, or INF to never interrupt", RL_WAIT_MAX_SECONDS);
+		return false;
+	}
+	callback->grace = grace;
+	return true;
+}
+
 bool php_redislock_read_token(uint32_t argument, zend_string *token, size_t longest, rl_slice *slice)
 {
 	const char *problem;

@@ -15,6 +15,15 @@ bool php_redislock_read_renew_for(uint32_t argument, double renew_for, double tt
 
 bool php_redislock_read_wait(uint32_t argument, double wait, int64_t *wait_ms);
 
+typedef struct php_redislock_callback {
+	zend_fcall_info call;
+	zend_fcall_info_cache cache;
+	double grace;   /* seconds; infinite: never interrupt */
+} php_redislock_callback;
+
+/* All arguments of synchronized(), or of guard() if wait_ms is NULL. False: an error was thrown. */
+bool php_redislock_read_callback(zend_execute_data *execute_data, php_redislock_callback *callback, int64_t *wait_ms);
+
 /* A token; longest as in rl_token_problem(). The slice is of the string. False: a ValueError was thrown. */
 bool php_redislock_read_token(uint32_t argument, zend_string *token, size_t longest, rl_slice *slice);
 

@@ -1,9 +1,10 @@
-/* The methods of RedisLock that call a callback while the lock is held. */
+/* The methods of RedisLock that call a callback while the lock is held, and the checks that it makes. */
 #include "guard.h"
 
 #include "../core/base/rl_clock.h"
 #include "arguments.h"
 #include "exceptions.h"
+#include "lock_object.h"
 
 #include "zend_exceptions.h"
 
@@ -21,7 +22,7 @@ static void release_quietly(php_redislock_lock *lock)
 {
 	rl_error error;
 
-	if (lock->told) {
+	if (lock->holder.told) {
 		/* It is lost, or Redis does not answer: nobody waits for that a second time. */
 		rl_lock_abandon(&lock->core, lock->client);
 	} else {
@@ -32,12 +33,7 @@ static void release_quietly(php_redislock_lock *lock)
 
 static void throw_lost(const php_redislock_lock *lock, const char *why, zval *result)
 {
-	char name[100];
-	char message[256];
-
-	php_redislock_lock_show_name(lock, name, sizeof(name));
-	snprintf(message, sizeof(message), "Lock \"%s\": %s", name, why);
-	php_redislock_throw_lost(message, result);
+	php_redislock_throw_lost_lock(&lock->core, lock->client, why, result);
 }
 
 /* Why the lock is not ours now that the callback has returned. NULL: it is, as far as we know without asking Redis. */
@@ -65,7 +61,7 @@ static void release_after(php_redislock_lock *lock, zval *result)
 	rl_status status;
 	rl_error error;
 
-	if (lock->given_up) {
+	if (lock->holder.given_up) {
 		return;
 	}
 	rl_lock_end_keeping(&lock->core);
@@ -94,39 +90,24 @@ static void release_after(php_redislock_lock *lock, zval *result)
 }
 
 /* Calls $callback($fence, $this). It hears when the lock is lost, if the lease is renewed in the background. */
-static void call_back(php_redislock_lock *lock, zend_fcall_info *call, zend_fcall_info_cache *cache, zval *result)
+static void call_back(php_redislock_lock *lock, php_redislock_callback *callback, zval *result)
 {
-	zval arguments[2];
+	zval fence;
 
-	ZVAL_LONG(&arguments[0], (zend_long) lock->core.fence);
-	ZVAL_OBJ(&arguments[1], &lock->std);
-	call->params = arguments;
-	call->param_count = 2;
-	call->retval = result;
-	php_redislock_call_guarded(lock, call, cache);
-	if (Z_ISREF_P(result)) {
-		zend_unwrap_reference(result);
-	}
+	ZVAL_LONG(&fence, (zend_long) lock->core.fence);
+	php_redislock_call_guarded(&lock->holder, callback, &fence, result);
 }
 
 PHP_METHOD(RedisLock, synchronized)
 {
-	zend_fcall_info call;
-	zend_fcall_info_cache cache;
+	php_redislock_callback callback;
 	php_redislock_lock *lock;
 	int64_t wait_ms;
-	double wait = 0;
 	rl_status status;
 	rl_error error;
 	bool held;
 
-	ZEND_PARSE_PARAMETERS_START(1, 2)
-		Z_PARAM_FUNC(call, cache)
-		Z_PARAM_OPTIONAL
-		Z_PARAM_DOUBLE(wait)
-	ZEND_PARSE_PARAMETERS_END();
-
-	if (!php_redislock_read_wait(2, wait, &wait_ms)) {
+	if (!php_redislock_read_callback(execute_data, &callback, &wait_ms)) {
 		RETURN_THROWS();
 	}
 	lock = php_redislock_begin(ZEND_THIS);
@@ -139,7 +120,7 @@ PHP_METHOD(RedisLock, synchronized)
 	if (status == RL_NO) {
 		char name[100];
 
-		php_redislock_lock_show_name(lock, name, sizeof(name));
+		php_redislock_lock_show_name(&lock->core, lock->client, name, sizeof(name));
 		zend_throw_exception_ex(redislock_ce_not_acquired_exception, 0,
 			php_redislock_held_here(&lock->core, lock->client) ? "Lock \"%s\": another object of this process holds it, so this one has waited for itself"
 				: "Lock \"%s\": somebody else held it until the end of the wait", name);
@@ -149,10 +130,10 @@ PHP_METHOD(RedisLock, synchronized)
 	if (status != RL_OK) {
 		RETURN_THROWS();
 	}
-	call_back(lock, &call, &cache, return_value);
+	call_back(lock, &callback, return_value);
 	lock->busy = true;
 	if (EG(exception) != NULL) {
-		if (!lock->given_up) {
+		if (!lock->holder.given_up) {
 			release_quietly(lock);
 		}
 	} else {
@@ -163,14 +144,12 @@ PHP_METHOD(RedisLock, synchronized)
 
 PHP_METHOD(RedisLock, guard)
 {
-	zend_fcall_info call;
-	zend_fcall_info_cache cache;
+	php_redislock_callback callback;
 	php_redislock_lock *lock;
 
-	ZEND_PARSE_PARAMETERS_START(1, 1)
-		Z_PARAM_FUNC(call, cache)
-	ZEND_PARSE_PARAMETERS_END();
-
+	if (!php_redislock_read_callback(execute_data, &callback, NULL)) {
+		RETURN_THROWS();
+	}
 	lock = php_redislock_get_lock(ZEND_THIS);
 	if (lock == NULL) {
 		RETURN_THROWS();
@@ -185,13 +164,46 @@ PHP_METHOD(RedisLock, guard)
 		}
 		RETURN_THROWS();
 	}
-	call_back(lock, &call, &cache, return_value);
-	if (EG(exception) == NULL && !lock->given_up) {
+	call_back(lock, &callback, return_value);
+	if (EG(exception) == NULL && !lock->holder.given_up) {
 		/* The thread may not have told the callback: this process may have stood still until a moment ago. */
 		const char *loss = explain_loss(lock);
 
 		if (loss != NULL) {
 			throw_lost(lock, loss, return_value);
 		}
+	}
+}
+
+PHP_METHOD(RedisLock, assertHeld)
+{
+	php_redislock_lock *lock;
+
+	ZEND_PARSE_PARAMETERS_NONE();
+
+	lock = php_redislock_get_lock(ZEND_THIS);
+	if (lock != NULL) {
+		php_redislock_holder_assert(&lock->holder);
+	}
+}
+
+PHP_METHOD(RedisLock, checkpoint)
+{
+	php_redislock_lock *lock = php_redislock_get_lock(ZEND_THIS);
+
+	if (lock != NULL) {
+		php_redislock_holder_checkpoint(&lock->holder, execute_data);
+	}
+}
+
+PHP_METHOD(RedisLock, wasInterrupted)
+{
+	php_redislock_lock *lock;
+
+	ZEND_PARSE_PARAMETERS_NONE();
+
+	lock = php_redislock_get_lock(ZEND_THIS);
+	if (lock != NULL) {
+		RETURN_BOOL(lock->holder.interrupted);
 	}
 }

@@ -72,22 +72,24 @@ PHP_METHOD(RedisLock_Client, lock)
 
 PHP_METHOD(RedisLock_Client, locks)
 {
-	double ttl = PHP_REDISLOCK_DEFAULT_TTL;
+	double ttl = PHP_REDISLOCK_DEFAULT_TTL, renew_for = 0;
 	rl_client *client;
 	HashTable *names;
-	int64_t lease_ms;
+	int64_t lease_ms, keep_us;
 
-	ZEND_PARSE_PARAMETERS_START(1, 2)
+	ZEND_PARSE_PARAMETERS_START(1, 3)
 		Z_PARAM_ARRAY_HT(names)
 		Z_PARAM_OPTIONAL
 		Z_PARAM_DOUBLE(ttl)
+		Z_PARAM_DOUBLE(renew_for)
 	ZEND_PARSE_PARAMETERS_END();
 
 	client = get_client(ZEND_THIS);
-	if (client == NULL || !php_redislock_read_ttl(2, ttl, client, &lease_ms)) {
+	if (client == NULL || !php_redislock_read_ttl(2, ttl, client, &lease_ms)
+			|| !php_redislock_read_renew_for(3, renew_for, ttl, &keep_us)) {
 		RETURN_THROWS();
 	}
-	if (!php_redislock_lock_set_make(return_value, names, lease_ms, client)) {
+	if (!php_redislock_lock_set_make(return_value, names, lease_ms, keep_us, client)) {
 		zval_ptr_dtor(return_value);
 		ZVAL_NULL(return_value);
 		RETURN_THROWS();

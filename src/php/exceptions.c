@@ -104,3 +104,28 @@ void php_redislock_throw_lost(const char *message, zval *result)
 
 	zend_update_property(redislock_ce_lost_exception, thrown, "result", sizeof("result") - 1, result);
 }
+
+void php_redislock_lock_show_name(const rl_lock *lock, const rl_client *client, char *to, size_t size)
+{
+	/* Not from the property: PHP has ways around readonly. */
+	rl_slice key = lock->keys.lock;
+	rl_slice name = rl_slice_make(key.data + client->prefix.length, key.length - client->prefix.length);
+	size_t length = name.length < size ? name.length : size - 1;
+
+	for (size_t i = 0; i < length; i++) {
+		unsigned char c = (unsigned char) name.data[i];
+
+		to[i] = c < ' ' || c == 0x7f ? '?' : (char) c;
+	}
+	to[length] = '\0';
+}
+
+void php_redislock_throw_lost_lock(const rl_lock *lock, const rl_client *client, const char *why, zval *result)
+{
+	char name[100];
+	char message[256];
+
+	php_redislock_lock_show_name(lock, client, name, sizeof(name));
+	snprintf(message, sizeof(message), "Lock \"%s\": %s", name, why);
+	php_redislock_throw_lost(message, result);
+}

@@ -3,6 +3,7 @@
 #define PHP_REDISLOCK_EXCEPTIONS_H
 
 #include "../../php_redislock.h"
+#include "../core/lock/rl_lock.h"
 #include "../core/call/rl_call.h"
 
 /*
@@ -14,5 +15,11 @@ void php_redislock_throw(const rl_client *client, const rl_error *error);
 
 /* Throws LostException with the result of a callback, which stays the caller's. */
 void php_redislock_throw_lost(const char *message, zval *result);
+
+/* The same, with the name of the lock before the reason. */
+void php_redislock_throw_lost_lock(const rl_lock *lock, const rl_client *client, const char *why, zval *result);
+
+/* The name for a message: printable, and not at any length. */
+void php_redislock_lock_show_name(const rl_lock *lock, const rl_client *client, char *to, size_t size);
 
 #endif

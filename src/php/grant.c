@@ -1,11 +1,16 @@
 #include "grant.h"
 
+#include "interrupt.h"
+
 static void (*previous)(zend_execute_data *frame);
 
 void php_redislock_grant_note(zend_object *holder, void (*take_back)(zend_object *holder))
 {
 	const zend_execute_data *call = EG(current_execute_data);
 
+	if (!php_redislock_may_interrupt()) {
+		return;
+	}
 	REDISLOCK_G(grant) = (php_redislock_grant) {
 		.holder = holder, .take_back = take_back, .method = call->func, .caller = call->prev_execute_data,
 		.opline = call->prev_execute_data != NULL && ZEND_USER_CODE(call->prev_execute_data->func->type)

@@ -5,11 +5,9 @@
 #include "lock_object.h"
 
 #include "../core/base/rl_clock.h"
-#include "../core/keeper/rl_keeper.h"
 #include "arguments.h"
 #include "exceptions.h"
 #include "grant.h"
-#include "guard.h"
 
 #include "zend_exceptions.h"
 
@@ -79,7 +77,7 @@ void php_redislock_take_back(zend_object *object)
 	php_redislock_lock *lock = php_redislock_lock_from(object);
 
 	rl_lock_abandon(&lock->core, lock->client);
-	lock->given_up = true;
+	lock->holder.given_up = true;
 }
 
 void php_redislock_throw_status(const php_redislock_lock *lock, rl_status status, rl_error *error)
@@ -108,46 +106,6 @@ bool php_redislock_require_free(php_redislock_lock *lock, const char *method)
 	return false;
 }
 
-/* Before anything is sent: whether the lease can be renewed in the background, if it is to be. */
-static bool can_keep(const php_redislock_lock *lock, rl_error *error)
-{
-	if (lock->keep_us == 0 || rl_keeper_start(lock->client->runtime)) {
-		return true;
-	}
-	rl_error_set(error, RL_SYSTEM, "the system gives no thread that could renew the lease (renewFor)");
-	return false;
-}
-
-/* Runs in the thread that renews. */
-static void interrupt_php(void *vm_interrupt)
-{
-	zend_atomic_bool_store_ex(vm_interrupt, true);
-}
-
-/* Until lock->keep_until. */
-static rl_status keep(php_redislock_lock *lock, rl_error *error)
-{
-	const rl_listener listener = {.tell = interrupt_php, .context = &EG(vm_interrupt)};
-
-	lock->told = false;
-	if (lock->keep_us == 0) {
-		return RL_OK;
-	}
-	if (rl_keeper_keep(&lock->core, lock->client, lock->keep_until, listener)) {
-		php_redislock_guard_listen(lock);
-		return RL_OK;
-	}
-	rl_lock_abandon(&lock->core, lock->client);
-	return rl_error_set(error, RL_SYSTEM, "out of memory");
-}
-
-/* An ownership begins, and with it the time for which it is kept. */
-static rl_status begin_keeping(php_redislock_lock *lock, rl_error *error)
-{
-	lock->keep_until = rl_runtime_now(lock->client->runtime) + lock->keep_us;
-	return keep(lock, error);
-}
-
 rl_status php_redislock_acquire(php_redislock_lock *lock, bool shared, int64_t wait_ms, const rl_slice *token, rl_error *error)
 {
 	const rl_client *client = lock->client;
@@ -157,15 +115,14 @@ rl_status php_redislock_acquire(php_redislock_lock *lock, bool shared, int64_t w
 	if (lock->core.keys.limit == 0 && lock->core.keys.weight != shared && !rl_lock_set_shared(&lock->core, client, shared)) {
 		return rl_error_set(error, RL_SYSTEM, "out of memory");
 	}
-	if (!can_keep(lock, error)) {
+	if (!php_redislock_holder_prepare(&lock->holder, error)) {
 		return RL_SYSTEM;
 	}
 	status = rl_lock_acquire(&lock->core, client, wait_ms, token, error);
 	if (status != RL_OK) {
 		return status;
 	}
-	lock->given_up = false;
-	return begin_keeping(lock, error);
+	return php_redislock_holder_begin(&lock->holder, error);
 }
 
 rl_status php_redislock_turn(php_redislock_lock *lock, bool shared, rl_error *error)
@@ -173,19 +130,19 @@ rl_status php_redislock_turn(php_redislock_lock *lock, bool shared, rl_error *er
 	rl_status status = rl_lock_turn(&lock->core, lock->client, shared, error);
 
 	/* Also if it could not be turned: it is as it was, and goes on. Its time does not begin anew. */
-	return rl_lock_is_held(&lock->core, lock->client) && keep(lock, error) != RL_OK ? RL_SYSTEM : status;
+	return rl_lock_is_held(&lock->core, lock->client) && php_redislock_holder_keep(&lock->holder, error) != RL_OK
+		? RL_SYSTEM : status;
 }
 
 static rl_status attach(php_redislock_lock *lock, rl_slice token, rl_error *error)
 {
 	rl_status status;
 
-	if (!can_keep(lock, error)) {
+	if (!php_redislock_holder_prepare(&lock->holder, error)) {
 		return RL_SYSTEM;
 	}
 	status = rl_lock_attach(&lock->core, lock->client, token, error);
-	lock->given_up = lock->given_up && status != RL_OK;
-	return status == RL_OK ? begin_keeping(lock, error) : status;
+	return status == RL_OK ? php_redislock_holder_begin(&lock->holder, error) : status;
 }
 
 PHP_METHOD(RedisLock, acquire)
@@ -230,7 +187,7 @@ static void detach_again(zend_object *object)
 	php_redislock_lock *lock = php_redislock_lock_from(object);
 
 	rl_lock_forget(&lock->core);
-	lock->given_up = true;
+	lock->holder.given_up = true;
 }
 
 PHP_METHOD(RedisLock, attach)
@@ -314,7 +271,7 @@ PHP_METHOD(RedisLock, release)
 		status = rl_lock_release(&lock->core, lock->client, &error);
 	}
 	if (status == RL_OK || status == RL_NO) {
-		lock->given_up = true;
+		lock->holder.given_up = true;
 		RETVAL_BOOL(status == RL_OK);
 	} else {
 		php_redislock_throw_status(lock, status, &error);
@@ -395,5 +352,5 @@ PHP_METHOD(RedisLock, detach)
 	}
 	RETVAL_STRINGL(lock->core.token, lock->core.token_length);
 	rl_lock_forget(&lock->core);
-	lock->given_up = true;
+	lock->holder.given_up = true;
 }

@@ -72,8 +72,8 @@ static HashTable *get_debug_info(zend_object *object, int *is_temporary)
 		Z_TRY_ADDREF_P(OBJ_PROP_NUM(object, 1));
 		add_assoc_zval(&info, "ttl", OBJ_PROP_NUM(object, 1));
 		add_assoc_bool(&info, "autoRelease", lock->auto_release);
-		if (lock->keep_us > 0) {
-			add_assoc_double(&info, "renewFor", (double) lock->keep_us / RL_US_PER_S);
+		if (lock->holder.keep_us > 0) {
+			add_assoc_double(&info, "renewFor", (double) lock->holder.keep_us / RL_US_PER_S);
 		}
 		add_assoc_bool(&info, "held", left > 0);
 		add_assoc_double(&info, "remaining", (double) left / RL_US_PER_S);
@@ -129,7 +129,9 @@ bool php_redislock_lock_construct(zend_object *object, zend_string *name, double
 	if (!init_core(lock, client->prefix, name, lease_ms)) {
 		return false;
 	}
-	lock->keep_us = keep_us;
+	lock->holder = (php_redislock_holder) {
+		.locks = &lock->core, .count = 1, .client = client, .keep_us = keep_us, .given_up = true
+	};
 	lock->core.account.group = rl_stats_find_group(php_redislock_stats, rl_slice_make(ZSTR_VAL(name), ZSTR_LEN(name)));
 	lock->client = rl_client_retain(client);
 	lock->login = client->login;
@@ -146,21 +148,6 @@ bool php_redislock_lock_construct(zend_object *object, zend_string *name, double
 	Z_PROP_FLAG_P(OBJ_PROP_NUM(object, 0)) = 0;
 	Z_PROP_FLAG_P(OBJ_PROP_NUM(object, 1)) = 0;
 	return true;
-}
-
-void php_redislock_lock_show_name(const php_redislock_lock *lock, char *to, size_t size)
-{
-	/* Not from the property: PHP has ways around readonly. */
-	rl_slice key = lock->core.keys.lock;
-	rl_slice name = rl_slice_make(key.data + lock->client->prefix.length, key.length - lock->client->prefix.length);
-	size_t length = name.length < size ? name.length : size - 1;
-
-	for (size_t i = 0; i < length; i++) {
-		unsigned char c = (unsigned char) name.data[i];
-
-		to[i] = c < ' ' || c == 0x7f ? '?' : (char) c;
-	}
-	to[length] = '\0';
 }
 
 static bool holds_same(const rl_lock *one, const rl_client *client, const rl_lock *lock, const rl_client *its_client)

@@ -4,6 +4,7 @@
 
 #include "../core/lock/rl_lock_calls.h"
 #include "client_object.h"
+#include "holder.h"
 
 /* As in the stub. */
 #define PHP_REDISLOCK_DEFAULT_TTL 30.0
@@ -14,10 +15,7 @@ typedef struct php_redislock_lock {
 	zend_object *login;                       /* of the client, which does not own it; NULL: it has none */
 	bool auto_release;
 	bool busy;                                /* a call is under way; a signal handler must not begin another */
-	bool given_up;                            /* released or detached since it was last acquired */
-	int64_t keep_us;                          /* for how long the lease is renewed in the background; 0: it is not */
-	int64_t keep_until;                       /* the end of that, in the present ownership */
-	bool told;                                /* a callback has heard that it is lost, or about to be, see guard.c */
+	php_redislock_holder holder;
 	zend_object std;
 } php_redislock_lock;
 
@@ -35,9 +33,6 @@ void php_redislock_lock_init(void);
  */
 bool php_redislock_lock_construct(zend_object *object, zend_string *name, double ttl, uint32_t ttl_number,
 	rl_client *client, bool auto_release, int64_t keep_us);
-
-/* The name for a message: printable, and not at any length. */
-void php_redislock_lock_show_name(const php_redislock_lock *lock, char *to, size_t size);
 
 /* The locks of a LockSet, their number and client. The client is NULL if the constructor has not run. */
 typedef const rl_lock *(*php_redislock_locks_of)(zend_object *set, const rl_client **client, int *count);

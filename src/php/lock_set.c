@@ -4,6 +4,7 @@
 #include "arguments.h"
 #include "exceptions.h"
 #include "grant.h"
+#include "guard.h"
 #include "lock_object.h"
 
 #include "zend_exceptions.h"
@@ -11,10 +12,13 @@
 /* Whoever needs more at once wants one lock for all of them. */
 enum { NAMES_MAX = 100 };
 
+#define LOST_AT_RETURN "We no longer owned all of the locks when the callback returned"
+
 typedef struct lock_set {
 	rl_lock_set core;
 	rl_client *client;
-	bool given_up;          /* released since they were last acquired */
+	zend_object *login;     /* of the client, which does not own it; NULL: it has none */
+	php_redislock_holder holder;
 	bool busy;              /* a call is under way; a signal handler must not begin another */
 	zend_object std;
 } lock_set;
@@ -60,7 +64,15 @@ static void free_object(zend_object *object)
 		efree(set->core.locks);
 	}
 	rl_client_release(set->client);
+	if (set->login != NULL) {
+		OBJ_RELEASE(set->login);
+	}
 	zend_object_std_dtor(object);
+}
+
+static HashTable *get_gc(zend_object *object, zval **values, int *count)
+{
+	return php_redislock_login_gc(from(object)->login, values, count);
 }
 
 static const rl_lock *locks_of(zend_object *object, const rl_client **client, int *count)
@@ -118,6 +130,7 @@ void php_redislock_lock_set_init(void)
 	handlers.free_obj = free_object;
 	handlers.clone_obj = NULL;
 	handlers.get_debug_info = get_debug_info;
+	handlers.get_gc = get_gc;
 	php_redislock_look_into_sets(locks_of);
 }
 
@@ -140,7 +153,7 @@ static bool add(lock_set *set, zval *name, int64_t lease_ms)
 	return true;
 }
 
-bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_ms, rl_client *client)
+bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_ms, int64_t keep_us, rl_client *client)
 {
 	const uint32_t count = zend_hash_num_elements(names);
 	lock_set *set;
@@ -153,6 +166,10 @@ bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_m
 	object_init_ex(object, redislock_ce_lock_set);
 	set = from(Z_OBJ_P(object));
 	set->client = rl_client_retain(client);
+	set->login = client->login;
+	if (set->login != NULL) {
+		GC_ADDREF(set->login);
+	}
 	set->core.locks = safe_emalloc(count, sizeof(*set->core.locks), 0);
 	ZEND_HASH_FOREACH_VAL(names, name) {
 		if (!add(set, name, lease_ms)) {
@@ -163,6 +180,9 @@ bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_m
 		zend_argument_value_error(1, "must not have the same name twice");
 		return false;
 	}
+	set->holder = (php_redislock_holder) {
+		.locks = set->core.locks, .count = set->core.count, .client = client, .keep_us = keep_us, .given_up = true
+	};
 	return true;
 }
 
@@ -198,9 +218,16 @@ static bool acquire(lock_set *set, int64_t wait_ms, bool *held)
 		zend_throw_error(redislock_ce_error, "This RedisLock\\LockSet holds its locks already");
 		return false;
 	}
-	status = rl_lock_set_acquire(&set->core, set->client, wait_ms, &error);
+	/* After the loss of one lock the others are still held, and may still be renewed. */
+	if (set->holder.keep_us > 0) {
+		take_back(&set->std);
+	}
+	status = php_redislock_holder_prepare(&set->holder, &error)
+		? rl_lock_set_acquire(&set->core, set->client, wait_ms, &error) : RL_SYSTEM;
+	if (status == RL_OK) {
+		status = php_redislock_holder_begin(&set->holder, &error);
+	}
 	*held = status == RL_OK;
-	set->given_up = set->given_up && status != RL_OK;
 	if (status != RL_OK && status != RL_NO) {
 		throw_status(set, status, &error);
 	}
@@ -278,7 +305,7 @@ PHP_METHOD(RedisLock_LockSet, release)
 	}
 	status = rl_lock_set_release(&set->core, set->client, &error);
 	if (status == RL_OK || status == RL_NO) {
-		set->given_up = true;
+		set->holder.given_up = true;
 		RETVAL_BOOL(status == RL_OK);
 	} else {
 		throw_status(set, status, &error);
@@ -302,24 +329,24 @@ PHP_METHOD(RedisLock_LockSet, isHeld)
 	RETURN_BOOL(set->client != NULL && rl_lock_set_remaining(&set->core, set->client) > 0);
 }
 
+static void call_back(lock_set *set, php_redislock_callback *callback, zval *result)
+{
+	zval fences;
+
+	list_fences(set, &fences);
+	php_redislock_call_guarded(&set->holder, callback, &fences, result);
+	zval_ptr_dtor(&fences);
+}
+
 PHP_METHOD(RedisLock_LockSet, synchronized)
 {
-	zend_fcall_info call;
-	zend_fcall_info_cache cache;
-	zval arguments[2];
+	php_redislock_callback callback;
 	lock_set *set;
 	int64_t wait_ms;
-	double wait = 0;
 	rl_error error;
 	bool held = true, was_held;
 
-	ZEND_PARSE_PARAMETERS_START(1, 2)
-		Z_PARAM_FUNC(call, cache)
-		Z_PARAM_OPTIONAL
-		Z_PARAM_DOUBLE(wait)
-	ZEND_PARSE_PARAMETERS_END();
-
-	if (!php_redislock_read_wait(2, wait, &wait_ms) || (set = begin(ZEND_THIS)) == NULL) {
+	if (!php_redislock_read_callback(execute_data, &callback, &wait_ms) || (set = begin(ZEND_THIS)) == NULL) {
 		RETURN_THROWS();
 	}
 	if (!acquire(set, wait_ms, &held)) {
@@ -337,17 +364,8 @@ PHP_METHOD(RedisLock_LockSet, synchronized)
 		RETURN_THROWS();
 	}
 	set->busy = false;
-	list_fences(set, &arguments[0]);
-	ZVAL_OBJ(&arguments[1], &set->std);
-	call.params = arguments;
-	call.param_count = 2;
-	call.retval = return_value;
-	zend_call_function(&call, &cache);
-	zval_ptr_dtor(&arguments[0]);
-	if (Z_ISREF_P(return_value)) {
-		zend_unwrap_reference(return_value);
-	}
-	if (set->given_up) {
+	call_back(set, &callback, return_value);
+	if (set->holder.given_up) {
 		return;
 	}
 	set->busy = true;
@@ -357,10 +375,51 @@ PHP_METHOD(RedisLock_LockSet, synchronized)
 	}
 	/* As for a RedisLock: if Redis could not be told, the next acquire or the destructor releases them. */
 	for (int i = 0; i < set->core.count; i++) {
+		rl_lock_end_keeping(&set->core.locks[i]);
 		set->core.locks[i].valid_until = 0;
 	}
 	if (!was_held && EG(exception) == NULL) {
-		php_redislock_throw_lost("We no longer owned all of the locks when the callback returned", return_value);
+		php_redislock_throw_lost(LOST_AT_RETURN, return_value);
 	}
 	set->busy = false;
+}
+
+PHP_METHOD(RedisLock_LockSet, guard)
+{
+	php_redislock_callback callback;
+	lock_set *set;
+
+	if (!php_redislock_read_callback(execute_data, &callback, NULL) || (set = begin(ZEND_THIS)) == NULL) {
+		RETURN_THROWS();
+	}
+	set->busy = false;
+	if (rl_lock_set_remaining(&set->core, set->client) == 0) {
+		if (set->holder.given_up) {
+			zend_throw_error(redislock_ce_error, "RedisLock\\LockSet::guard(): this object does not hold its locks");
+		} else {
+			php_redislock_throw_lost("We no longer owned all of the locks when guard() was called", return_value);
+		}
+		RETURN_THROWS();
+	}
+	call_back(set, &callback, return_value);
+	if (EG(exception) == NULL && !set->holder.given_up && rl_lock_set_remaining(&set->core, set->client) == 0) {
+		php_redislock_throw_lost(LOST_AT_RETURN, return_value);
+	}
+}
+
+PHP_METHOD(RedisLock_LockSet, assertHeld)
+{
+	ZEND_PARSE_PARAMETERS_NONE();
+	php_redislock_holder_assert(&from(Z_OBJ_P(ZEND_THIS))->holder);
+}
+
+PHP_METHOD(RedisLock_LockSet, checkpoint)
+{
+	php_redislock_holder_checkpoint(&from(Z_OBJ_P(ZEND_THIS))->holder, execute_data);
+}
+
+PHP_METHOD(RedisLock_LockSet, wasInterrupted)
+{
+	ZEND_PARSE_PARAMETERS_NONE();
+	RETURN_BOOL(from(Z_OBJ_P(ZEND_THIS))->holder.interrupted);
 }

@@ -11,4 +11,15 @@
 # include "ext/random/php_random.h"
 #endif
 
+#define PHP_REDISLOCK_DESTRUCTORS_BLOCK_FIBERS (PHP_VERSION_ID < 80400)
+
+static inline bool php_redislock_is_autoloading(void)
+{
+#if PHP_VERSION_ID >= 80600
+	return zend_hash_num_elements(&EG(autoload_current_classnames)) > 0;
+#else
+	return EG(in_autoload) != NULL && zend_hash_num_elements(EG(in_autoload)) > 0;
+#endif
+}
+
 #endif

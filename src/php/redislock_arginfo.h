@@ -1,5 +1,5 @@
 /* This is a generated file, edit the .stub.php file instead.
- * Stub hash: 8384b87d009593e20ac0a6affdcf4f34b1c8b3b5 */
+ * Stub hash: 156bf557d647aa7cb2c3e66dddbc6b3d8db05291 */
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock___construct, 0, 0, 1)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
@@ -49,11 +49,22 @@ ZEND_END_ARG_INFO()
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_synchronized, 0, 1, IS_MIXED, 0)
 	ZEND_ARG_TYPE_INFO(0, callback, IS_CALLABLE, 0)
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, wait, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, grace, IS_DOUBLE, 0, "0.0")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_guard, 0, 1, IS_MIXED, 0)
 	ZEND_ARG_TYPE_INFO(0, callback, IS_CALLABLE, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, grace, IS_DOUBLE, 0, "0.0")
 ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_assertHeld, 0, 0, IS_VOID, 0)
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_checkpoint, 0, 0, IS_VOID, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, inDestructor, _IS_BOOL, 0, "false")
+ZEND_END_ARG_INFO()
+
+#define arginfo_class_RedisLock_wasInterrupted arginfo_class_RedisLock_isHeld
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_detach, 0, 0, IS_STRING, 0)
 ZEND_END_ARG_INFO()
@@ -79,11 +90,54 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Mutex_token arginfo_class_RedisLock_token
 
-#define arginfo_class_RedisLock_Mutex_synchronized arginfo_class_RedisLock_synchronized
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Mutex_synchronized, 0, 1, IS_MIXED, 0)
+	ZEND_ARG_TYPE_INFO(0, callback, IS_CALLABLE, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, wait, IS_DOUBLE, 0, "0.0")
+ZEND_END_ARG_INFO()
 
-#define arginfo_class_RedisLock_Mutex_guard arginfo_class_RedisLock_guard
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Mutex_guard, 0, 1, IS_MIXED, 0)
+	ZEND_ARG_TYPE_INFO(0, callback, IS_CALLABLE, 0)
+ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Mutex_detach arginfo_class_RedisLock_detach
+
+#define arginfo_class_RedisLock_GuardedMutex_synchronized arginfo_class_RedisLock_synchronized
+
+#define arginfo_class_RedisLock_GuardedMutex_guard arginfo_class_RedisLock_guard
+
+#define arginfo_class_RedisLock_GuardedMutex_assertHeld arginfo_class_RedisLock_assertHeld
+
+#define arginfo_class_RedisLock_GuardedMutex_checkpoint arginfo_class_RedisLock_checkpoint
+
+#define arginfo_class_RedisLock_GuardedMutex_wasInterrupted arginfo_class_RedisLock_isHeld
+
+#define arginfo_class_RedisLock_ReadWriteMutex_acquireRead arginfo_class_RedisLock_acquireRead
+
+#define arginfo_class_RedisLock_ReadWriteMutex_upgrade arginfo_class_RedisLock_upgrade
+
+#define arginfo_class_RedisLock_ReadWriteMutex_downgrade arginfo_class_RedisLock_upgrade
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_MutexSet_acquire, 0, 0, IS_ARRAY, 1)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, wait, IS_DOUBLE, 0, "0.0")
+ZEND_END_ARG_INFO()
+
+#define arginfo_class_RedisLock_MutexSet_renew arginfo_class_RedisLock_renew
+
+#define arginfo_class_RedisLock_MutexSet_release arginfo_class_RedisLock_isHeld
+
+#define arginfo_class_RedisLock_MutexSet_isHeld arginfo_class_RedisLock_isHeld
+
+#define arginfo_class_RedisLock_MutexSet_remaining arginfo_class_RedisLock_remaining
+
+#define arginfo_class_RedisLock_MutexSet_synchronized arginfo_class_RedisLock_synchronized
+
+#define arginfo_class_RedisLock_MutexSet_guard arginfo_class_RedisLock_guard
+
+#define arginfo_class_RedisLock_MutexSet_assertHeld arginfo_class_RedisLock_assertHeld
+
+#define arginfo_class_RedisLock_MutexSet_checkpoint arginfo_class_RedisLock_checkpoint
+
+#define arginfo_class_RedisLock_MutexSet_wasInterrupted arginfo_class_RedisLock_isHeld
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock_Semaphore___construct, 0, 0, 2)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
@@ -115,14 +169,18 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Semaphore_guard arginfo_class_RedisLock_guard
 
+#define arginfo_class_RedisLock_Semaphore_assertHeld arginfo_class_RedisLock_assertHeld
+
+#define arginfo_class_RedisLock_Semaphore_checkpoint arginfo_class_RedisLock_checkpoint
+
+#define arginfo_class_RedisLock_Semaphore_wasInterrupted arginfo_class_RedisLock_isHeld
+
 #define arginfo_class_RedisLock_Semaphore_detach arginfo_class_RedisLock_detach
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock_LockSet___construct, 0, 0, 0)
 ZEND_END_ARG_INFO()
 
-ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_LockSet_acquire, 0, 0, IS_ARRAY, 1)
-	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, wait, IS_DOUBLE, 0, "0.0")
-ZEND_END_ARG_INFO()
+#define arginfo_class_RedisLock_LockSet_acquire arginfo_class_RedisLock_MutexSet_acquire
 
 #define arginfo_class_RedisLock_LockSet_renew arginfo_class_RedisLock_renew
 
@@ -131,6 +189,14 @@ ZEND_END_ARG_INFO()
 #define arginfo_class_RedisLock_LockSet_isHeld arginfo_class_RedisLock_isHeld
 
 #define arginfo_class_RedisLock_LockSet_remaining arginfo_class_RedisLock_remaining
+
+#define arginfo_class_RedisLock_LockSet_assertHeld arginfo_class_RedisLock_assertHeld
+
+#define arginfo_class_RedisLock_LockSet_checkpoint arginfo_class_RedisLock_checkpoint
+
+#define arginfo_class_RedisLock_LockSet_wasInterrupted arginfo_class_RedisLock_isHeld
+
+#define arginfo_class_RedisLock_LockSet_guard arginfo_class_RedisLock_guard
 
 #define arginfo_class_RedisLock_LockSet_synchronized arginfo_class_RedisLock_synchronized
 
@@ -158,6 +224,28 @@ ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_MutexFactory_inspect, 0, 1, IS_ARRAY, 0)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_LockProvider_lock, 0, 1, RedisLock\\ReadWriteMutex, 0)
+	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, ttl, IS_DOUBLE, 0, "30.0")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, autoRelease, _IS_BOOL, 0, "true")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_LockProvider_semaphore, 0, 2, RedisLock\\CountingSemaphore, 0)
+	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
+	ZEND_ARG_TYPE_INFO(0, limit, IS_LONG, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, ttl, IS_DOUBLE, 0, "30.0")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, weight, IS_LONG, 0, "1")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, autoRelease, _IS_BOOL, 0, "true")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_LockProvider_locks, 0, 1, RedisLock\\MutexSet, 0)
+	ZEND_ARG_TYPE_INFO(0, names, IS_ARRAY, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, ttl, IS_DOUBLE, 0, "30.0")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock_Client___construct, 0, 0, 0)
@@ -189,14 +277,14 @@ ZEND_END_ARG_INFO()
 ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_Client_locks, 0, 1, RedisLock\\LockSet, 0)
 	ZEND_ARG_TYPE_INFO(0, names, IS_ARRAY, 0)
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, ttl, IS_DOUBLE, 0, "30.0")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
 ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Client_release arginfo_class_RedisLock_MutexFactory_release
 
 #define arginfo_class_RedisLock_Client_renew arginfo_class_RedisLock_MutexFactory_renew
 
-ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Client_initializeQuorum, 0, 0, IS_VOID, 0)
-ZEND_END_ARG_INFO()
+#define arginfo_class_RedisLock_Client_initializeQuorum arginfo_class_RedisLock_assertHeld
 
 #define arginfo_class_RedisLock_Client_forceRelease arginfo_class_RedisLock_MutexFactory_forceRelease
 
@@ -216,6 +304,9 @@ ZEND_METHOD(RedisLock, fence);
 ZEND_METHOD(RedisLock, token);
 ZEND_METHOD(RedisLock, synchronized);
 ZEND_METHOD(RedisLock, guard);
+ZEND_METHOD(RedisLock, assertHeld);
+ZEND_METHOD(RedisLock, checkpoint);
+ZEND_METHOD(RedisLock, wasInterrupted);
 ZEND_METHOD(RedisLock, detach);
 ZEND_METHOD(RedisLock, stats);
 ZEND_METHOD(RedisLock, metrics);
@@ -226,6 +317,10 @@ ZEND_METHOD(RedisLock_LockSet, renew);
 ZEND_METHOD(RedisLock_LockSet, release);
 ZEND_METHOD(RedisLock_LockSet, isHeld);
 ZEND_METHOD(RedisLock_LockSet, remaining);
+ZEND_METHOD(RedisLock_LockSet, assertHeld);
+ZEND_METHOD(RedisLock_LockSet, checkpoint);
+ZEND_METHOD(RedisLock_LockSet, wasInterrupted);
+ZEND_METHOD(RedisLock_LockSet, guard);
 ZEND_METHOD(RedisLock_LockSet, synchronized);
 ZEND_METHOD(RedisLock_Client, __construct);
 ZEND_METHOD(RedisLock_Client, lock);
@@ -252,6 +347,9 @@ static const zend_function_entry class_RedisLock_methods[] = {
 	ZEND_ME(RedisLock, token, arginfo_class_RedisLock_token, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, synchronized, arginfo_class_RedisLock_synchronized, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, guard, arginfo_class_RedisLock_guard, ZEND_ACC_PUBLIC)
+	ZEND_ME(RedisLock, assertHeld, arginfo_class_RedisLock_assertHeld, ZEND_ACC_PUBLIC)
+	ZEND_ME(RedisLock, checkpoint, arginfo_class_RedisLock_checkpoint, ZEND_ACC_PUBLIC)
+	ZEND_ME(RedisLock, wasInterrupted, arginfo_class_RedisLock_wasInterrupted, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, detach, arginfo_class_RedisLock_detach, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, stats, arginfo_class_RedisLock_stats, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
 	ZEND_ME(RedisLock, metrics, arginfo_class_RedisLock_metrics, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
@@ -273,6 +371,36 @@ static const zend_function_entry class_RedisLock_Mutex_methods[] = {
 	ZEND_FE_END
 };
 
+static const zend_function_entry class_RedisLock_GuardedMutex_methods[] = {
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, synchronized, arginfo_class_RedisLock_GuardedMutex_synchronized, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, guard, arginfo_class_RedisLock_GuardedMutex_guard, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, assertHeld, arginfo_class_RedisLock_GuardedMutex_assertHeld, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, checkpoint, arginfo_class_RedisLock_GuardedMutex_checkpoint, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, wasInterrupted, arginfo_class_RedisLock_GuardedMutex_wasInterrupted, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_FE_END
+};
+
+static const zend_function_entry class_RedisLock_ReadWriteMutex_methods[] = {
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_ReadWriteMutex, acquireRead, arginfo_class_RedisLock_ReadWriteMutex_acquireRead, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_ReadWriteMutex, upgrade, arginfo_class_RedisLock_ReadWriteMutex_upgrade, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_ReadWriteMutex, downgrade, arginfo_class_RedisLock_ReadWriteMutex_downgrade, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_FE_END
+};
+
+static const zend_function_entry class_RedisLock_MutexSet_methods[] = {
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, acquire, arginfo_class_RedisLock_MutexSet_acquire, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, renew, arginfo_class_RedisLock_MutexSet_renew, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, release, arginfo_class_RedisLock_MutexSet_release, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, isHeld, arginfo_class_RedisLock_MutexSet_isHeld, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, remaining, arginfo_class_RedisLock_MutexSet_remaining, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, synchronized, arginfo_class_RedisLock_MutexSet_synchronized, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, guard, arginfo_class_RedisLock_MutexSet_guard, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, assertHeld, arginfo_class_RedisLock_MutexSet_assertHeld, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, checkpoint, arginfo_class_RedisLock_MutexSet_checkpoint, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexSet, wasInterrupted, arginfo_class_RedisLock_MutexSet_wasInterrupted, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_FE_END
+};
+
 static const zend_function_entry class_RedisLock_Semaphore_methods[] = {
 	ZEND_ME(RedisLock_Semaphore, __construct, arginfo_class_RedisLock_Semaphore___construct, ZEND_ACC_PUBLIC)
 	ZEND_MALIAS(RedisLock, acquire, acquire, arginfo_class_RedisLock_Semaphore_acquire, ZEND_ACC_PUBLIC)
@@ -285,6 +413,9 @@ static const zend_function_entry class_RedisLock_Semaphore_methods[] = {
 	ZEND_MALIAS(RedisLock, token, token, arginfo_class_RedisLock_Semaphore_token, ZEND_ACC_PUBLIC)
 	ZEND_MALIAS(RedisLock, synchronized, synchronized, arginfo_class_RedisLock_Semaphore_synchronized, ZEND_ACC_PUBLIC)
 	ZEND_MALIAS(RedisLock, guard, guard, arginfo_class_RedisLock_Semaphore_guard, ZEND_ACC_PUBLIC)
+	ZEND_MALIAS(RedisLock, assertHeld, assertHeld, arginfo_class_RedisLock_Semaphore_assertHeld, ZEND_ACC_PUBLIC)
+	ZEND_MALIAS(RedisLock, checkpoint, checkpoint, arginfo_class_RedisLock_Semaphore_checkpoint, ZEND_ACC_PUBLIC)
+	ZEND_MALIAS(RedisLock, wasInterrupted, wasInterrupted, arginfo_class_RedisLock_Semaphore_wasInterrupted, ZEND_ACC_PUBLIC)
 	ZEND_MALIAS(RedisLock, detach, detach, arginfo_class_RedisLock_Semaphore_detach, ZEND_ACC_PUBLIC)
 	ZEND_FE_END
 };
@@ -296,6 +427,10 @@ static const zend_function_entry class_RedisLock_LockSet_methods[] = {
 	ZEND_ME(RedisLock_LockSet, release, arginfo_class_RedisLock_LockSet_release, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock_LockSet, isHeld, arginfo_class_RedisLock_LockSet_isHeld, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock_LockSet, remaining, arginfo_class_RedisLock_LockSet_remaining, ZEND_ACC_PUBLIC)
+	ZEND_ME(RedisLock_LockSet, assertHeld, arginfo_class_RedisLock_LockSet_assertHeld, ZEND_ACC_PUBLIC)
+	ZEND_ME(RedisLock_LockSet, checkpoint, arginfo_class_RedisLock_LockSet_checkpoint, ZEND_ACC_PUBLIC)
+	ZEND_ME(RedisLock_LockSet, wasInterrupted, arginfo_class_RedisLock_LockSet_wasInterrupted, ZEND_ACC_PUBLIC)
+	ZEND_ME(RedisLock_LockSet, guard, arginfo_class_RedisLock_LockSet_guard, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock_LockSet, synchronized, arginfo_class_RedisLock_LockSet_synchronized, ZEND_ACC_PUBLIC)
 	ZEND_FE_END
 };
@@ -306,6 +441,13 @@ static const zend_function_entry class_RedisLock_MutexFactory_methods[] = {
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexFactory, renew, arginfo_class_RedisLock_MutexFactory_renew, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexFactory, forceRelease, arginfo_class_RedisLock_MutexFactory_forceRelease, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_MutexFactory, inspect, arginfo_class_RedisLock_MutexFactory_inspect, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_FE_END
+};
+
+static const zend_function_entry class_RedisLock_LockProvider_methods[] = {
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_LockProvider, lock, arginfo_class_RedisLock_LockProvider_lock, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_LockProvider, semaphore, arginfo_class_RedisLock_LockProvider_semaphore, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_LockProvider, locks, arginfo_class_RedisLock_LockProvider_locks, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_FE_END
 };
 
@@ -322,14 +464,14 @@ static const zend_function_entry class_RedisLock_Client_methods[] = {
 	ZEND_FE_END
 };
 
-static zend_class_entry *register_class_RedisLock(zend_class_entry *class_entry_RedisLock_Mutex)
+static zend_class_entry *register_class_RedisLock(zend_class_entry *class_entry_RedisLock_ReadWriteMutex)
 {
 	zend_class_entry ce, *class_entry;
 
 	INIT_CLASS_ENTRY(ce, "RedisLock", class_RedisLock_methods);
 	class_entry = zend_register_internal_class_ex(&ce, NULL);
 	class_entry->ce_flags |= ZEND_ACC_FINAL|ZEND_ACC_NO_DYNAMIC_PROPERTIES|ZEND_ACC_NOT_SERIALIZABLE;
-	zend_class_implements(class_entry, 1, class_entry_RedisLock_Mutex);
+	zend_class_implements(class_entry, 1, class_entry_RedisLock_ReadWriteMutex);
 
 	zval const_MIN_TTL_value;
 	ZVAL_DOUBLE(&const_MIN_TTL_value, 0.01);
@@ -388,14 +530,57 @@ static zend_class_entry *register_class_RedisLock_Mutex(void)
 	return class_entry;
 }
 
-static zend_class_entry *register_class_RedisLock_Semaphore(zend_class_entry *class_entry_RedisLock_Mutex)
+static zend_class_entry *register_class_RedisLock_GuardedMutex(zend_class_entry *class_entry_RedisLock_Mutex)
+{
+	zend_class_entry ce, *class_entry;
+
+	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "GuardedMutex", class_RedisLock_GuardedMutex_methods);
+	class_entry = zend_register_internal_interface(&ce);
+	zend_class_implements(class_entry, 1, class_entry_RedisLock_Mutex);
+
+	return class_entry;
+}
+
+static zend_class_entry *register_class_RedisLock_ReadWriteMutex(zend_class_entry *class_entry_RedisLock_GuardedMutex)
+{
+	zend_class_entry ce, *class_entry;
+
+	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "ReadWriteMutex", class_RedisLock_ReadWriteMutex_methods);
+	class_entry = zend_register_internal_interface(&ce);
+	zend_class_implements(class_entry, 1, class_entry_RedisLock_GuardedMutex);
+
+	return class_entry;
+}
+
+static zend_class_entry *register_class_RedisLock_CountingSemaphore(zend_class_entry *class_entry_RedisLock_GuardedMutex)
+{
+	zend_class_entry ce, *class_entry;
+
+	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "CountingSemaphore", NULL);
+	class_entry = zend_register_internal_interface(&ce);
+	zend_class_implements(class_entry, 1, class_entry_RedisLock_GuardedMutex);
+
+	return class_entry;
+}
+
+static zend_class_entry *register_class_RedisLock_MutexSet(void)
+{
+	zend_class_entry ce, *class_entry;
+
+	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "MutexSet", class_RedisLock_MutexSet_methods);
+	class_entry = zend_register_internal_interface(&ce);
+
+	return class_entry;
+}
+
+static zend_class_entry *register_class_RedisLock_Semaphore(zend_class_entry *class_entry_RedisLock_CountingSemaphore)
 {
 	zend_class_entry ce, *class_entry;
 
 	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "Semaphore", class_RedisLock_Semaphore_methods);
 	class_entry = zend_register_internal_class_ex(&ce, NULL);
 	class_entry->ce_flags |= ZEND_ACC_FINAL|ZEND_ACC_NO_DYNAMIC_PROPERTIES|ZEND_ACC_NOT_SERIALIZABLE;
-	zend_class_implements(class_entry, 1, class_entry_RedisLock_Mutex);
+	zend_class_implements(class_entry, 1, class_entry_RedisLock_CountingSemaphore);
 
 	zval property_name_default_value;
 	ZVAL_UNDEF(&property_name_default_value);
@@ -416,13 +601,14 @@ static zend_class_entry *register_class_RedisLock_Semaphore(zend_class_entry *cl
 	return class_entry;
 }
 
-static zend_class_entry *register_class_RedisLock_LockSet(void)
+static zend_class_entry *register_class_RedisLock_LockSet(zend_class_entry *class_entry_RedisLock_MutexSet)
 {
 	zend_class_entry ce, *class_entry;
 
 	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "LockSet", class_RedisLock_LockSet_methods);
 	class_entry = zend_register_internal_class_ex(&ce, NULL);
 	class_entry->ce_flags |= ZEND_ACC_FINAL|ZEND_ACC_NO_DYNAMIC_PROPERTIES|ZEND_ACC_NOT_SERIALIZABLE;
+	zend_class_implements(class_entry, 1, class_entry_RedisLock_MutexSet);
 
 	return class_entry;
 }
@@ -441,14 +627,25 @@ static zend_class_entry *register_class_RedisLock_MutexFactory(void)
 	return class_entry;
 }
 
-static zend_class_entry *register_class_RedisLock_Client(zend_class_entry *class_entry_RedisLock_MutexFactory)
+static zend_class_entry *register_class_RedisLock_LockProvider(zend_class_entry *class_entry_RedisLock_MutexFactory)
+{
+	zend_class_entry ce, *class_entry;
+
+	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "LockProvider", class_RedisLock_LockProvider_methods);
+	class_entry = zend_register_internal_interface(&ce);
+	zend_class_implements(class_entry, 1, class_entry_RedisLock_MutexFactory);
+
+	return class_entry;
+}
+
+static zend_class_entry *register_class_RedisLock_Client(zend_class_entry *class_entry_RedisLock_LockProvider)
 {
 	zend_class_entry ce, *class_entry;
 
 	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "Client", class_RedisLock_Client_methods);
 	class_entry = zend_register_internal_class_ex(&ce, NULL);
 	class_entry->ce_flags |= ZEND_ACC_FINAL|ZEND_ACC_NO_DYNAMIC_PROPERTIES|ZEND_ACC_NOT_SERIALIZABLE;
-	zend_class_implements(class_entry, 1, class_entry_RedisLock_MutexFactory);
+	zend_class_implements(class_entry, 1, class_entry_RedisLock_LockProvider);
 
 	zend_add_parameter_attribute(zend_hash_str_find_ptr(&class_entry->function_table, "__construct", sizeof("__construct") - 1), 0, ZSTR_KNOWN(ZEND_STR_SENSITIVEPARAMETER), 0);
 

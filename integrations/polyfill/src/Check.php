@@ -40,6 +40,28 @@ final class Check
 		return self::milliseconds('ttl', $ttl, \RedisLock::MIN_TTL, \RedisLock::MAX_TTL);
 	}
 
+	public static function grace(float|bool $grace): void
+	{
+		is_bool($grace) && throw new \TypeError('$grace must be a number of seconds, bool given');
+		$grace === INF || $grace >= 0.0 && $grace <= \RedisLock::MAX_WAIT
+			|| self::refuse('grace', 'must be from 0 to 86400 seconds, or INF to never interrupt');
+	}
+
+	/**
+	 * @param array<mixed> $names
+	 * @return non-empty-list<string> in the order in which everybody takes them
+	 */
+	public static function names(array $names): array
+	{
+		count($names) >= 1 && count($names) <= 100 || self::refuse('names', 'must have 1 to 100 names, ' . count($names) . ' given');
+		foreach ($names as $name) {
+			is_string($name) || throw new \TypeError('$names must be names: every element is a string, ' . get_debug_type($name) . ' given');
+		}
+		array_unique($names) === $names || self::refuse('names', 'must not have the same name twice');
+		sort($names, SORT_STRING);
+		return $names;
+	}
+
 	public static function token(#[\SensitiveParameter] string $token, int $longest = 65535): string
 	{
 		$token !== '' || self::refuse('token', 'must not be empty');

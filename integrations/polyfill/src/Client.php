@@ -10,7 +10,7 @@ use RedisLock\Polyfill\Place;
 use RedisLock\Polyfill\Unique;
 
 /** The place where locks live: one server. The extension redislock also knows clusters, Sentinel and quorums. */
-final class Client implements MutexFactory
+final class Client implements LockProvider
 {
 	use Unique;
 
@@ -30,9 +30,9 @@ final class Client implements MutexFactory
 		return new Semaphore($name, $limit, $ttl, $weight, $this, $autoRelease, $renewFor);
 	}
 
-	public function locks(array $names, float $ttl = 30.0): LockSet
+	public function locks(array $names, float $ttl = 30.0, float $renewFor = 0.0): LockSet
 	{
-		return (fn (): LockSet => new LockSet($this, $names, $ttl))->bindTo($this, LockSet::class)();
+		return (fn (): LockSet => new LockSet($this, $names, $ttl, $renewFor))->bindTo($this, LockSet::class)();
 	}
 
 	public function release(string $name, #[\SensitiveParameter] string $token): bool

@@ -5,30 +5,26 @@ namespace RedisLock;
 
 use RedisLock\Polyfill\Call;
 use RedisLock\Polyfill\Check;
-use RedisLock\Polyfill\Unique;
+use RedisLock\Polyfill\Members;
 
 /** Several locks at once: all of them or none, as the extension redislock has it. */
-final class LockSet
+final class LockSet implements MutexSet
 {
-	use Unique;
+	use Members;
 
 	/** @var non-empty-array<array-key, \RedisLock> by their names, in the order in which everybody takes them */
 	private array $locks;
-	/** The caller has released them since they were last acquired. */
-	private bool $isGivenUp = false;
+	private readonly float $lease;
 	/** @var array<int, self> */
 	private static array $inside = [];
 
 	/** Client::locks() makes it. */
-	private function __construct(Client $client, array $names, private readonly float $ttl)
+	private function __construct(Client $client, array $names, float $ttl, float $renewFor)
 	{
-		count($names) >= 1 && count($names) <= 100 || Check::refuse('names', 'must have 1 to 100 names, ' . count($names) . ' given');
-		foreach ($names as $name) {
-			is_string($name) || throw new \TypeError('$names must be names: every element is a string, ' . get_debug_type($name) . ' given');
-			!isset($this->locks[$name]) || Check::refuse('names', 'must not have the same name twice');
-			$this->locks[$name] = $client->lock($name, $ttl);
+		$this->lease = max($ttl, $renewFor);
+		foreach (Check::names($names) as $name) {
+			$this->locks[$name] = $client->lock($name, $ttl, true, $renewFor);
 		}
-		uksort($this->locks, fn (int|string $one, int|string $other): int => strcmp((string) $one, (string) $other));
 	}
 
 	public function acquire(float $wait = 0.0): ?array
@@ -49,7 +45,7 @@ final class LockSet
 			$this->abandon();
 			throw $thrown;
 		}
-		$this->isGivenUp = $this->isGivenUp && !$all;
+		$all && $this->beginOwnership();
 		return $all ? $this->fences() : null;
 	}
 
@@ -63,7 +59,7 @@ final class LockSet
 		}
 		foreach ($this->locks as $lock) {
 			// The first ones may have waited for long.
-			if ($lock->remaining() < $this->ttl * 0.9 && !$lock->renew()) {
+			if ($lock->remaining() < $this->lease * 0.9 && !$lock->renew()) {
 				return false;
 			}
 		}
@@ -80,55 +76,21 @@ final class LockSet
 		});
 	}
 
-	private function fences(): array
+	private function now(): float
 	{
-		return array_map(fn (\RedisLock $lock): ?int => $lock->fence(), $this->locks);
+		return Call::now();
 	}
 
-	public function renew(?float $ttl = null): bool
+	public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed
 	{
-		foreach ($this->locks as $lock) {
-			if (!$lock->renew($ttl)) {
-				return false;
-			}
-		}
-		return true;
-	}
-
-	public function release(): bool
-	{
-		$all = true;
-		$problem = null;
-		foreach (array_reverse($this->locks) as $lock) {
-			try {
-				$all = $lock->release() && $all;
-			} catch (FailureException $thrown) {
-				$problem ??= $thrown;
-			}
-		}
-		$this->isGivenUp = $problem === null;
-		return $problem === null ? $all : throw $problem;
-	}
-
-	public function isHeld(): bool
-	{
-		return $this->remaining() > 0.0;
-	}
-
-	public function remaining(): float
-	{
-		return min(array_map(fn (\RedisLock $lock): float => $lock->remaining(), $this->locks));
-	}
-
-	public function synchronized(callable $callback, float $wait = 0.0): mixed
-	{
+		Check::grace($grace);
 		$fences = $this->acquire($wait) ?? throw new NotAcquiredException(array_filter($this->locks, fn (\RedisLock $lock) => (fn () => $this->isHeldHere())->call($lock)) !== []
 			? 'Another object of this process holds one of the locks, so this one has waited for itself'
 			: 'Somebody else held one of the locks until the end of the wait');
 		// As in Ownership::call().
 		self::$inside[spl_object_id($this)] = $this;
 		try {
-			$result = $callback($fences, $this);
+			$result = $this->callGuarded($callback, $fences);
 		} catch (\Throwable $thrown) {
 			$this->abandon();
 			throw $thrown;
@@ -147,11 +109,6 @@ final class LockSet
 				(fn () => $this->until = 0.0)->call($lock);
 			}
 		}
-		if (!$wasHeld) {
-			$lost = new LostException('We no longer owned all of the locks when the callback returned');
-			$lost->result = $result;
-			throw $lost;
-		}
-		return $result;
+		return $wasHeld ? $result : throw self::lostAtReturn($result);
 	}
 }

@@ -18,6 +18,7 @@ use RedisLock\UncertainException;
  */
 trait Ownership
 {
+	use Checkpoints;
 	use Unique;
 
 	public readonly string $name;
@@ -26,6 +27,9 @@ trait Ownership
 	private Keys $keys;
 	private int $lease;
 	private bool $autoRelease;
+	private bool $isSelfRenewing;
+	/** When Redis was last asked whether the lock is ours. */
+	private float $verifiedAt = 0.0;
 	/** Of a semaphore. 0: any number can share the lock. */
 	private int $limit = 0;
 	/** How many permits we take. 0: the whole lock. */
@@ -58,6 +62,7 @@ trait Ownership
 			// Nobody could renew it while PHP is busy, so it lasts as long as it would have been renewed.
 			$this->lease = Check::milliseconds('renewFor', $renewFor, $ttl, \RedisLock::MAX_TTL);
 		}
+		$this->isSelfRenewing = $renewFor !== 0.0;
 		$this->name = $name;
 		$this->ttl = $ttl;
 		$this->autoRelease = $autoRelease;
@@ -162,7 +167,8 @@ trait Ownership
 		$this->isChosen = $isChosen;
 		$this->fence = (int) (is_array($answer) ? $answer[1] : $answer);
 		$this->until = Call::leaseEnd($sent, $lease);
-		$this->isGivenUp = false;
+		$this->verifiedAt = $sent;
+		$this->beginOwnership();
 		$this->unanswered = array_values(array_diff($this->unanswered, [$token]));
 		$this->releaseAfterFatalError();
 		return $this->isHeld();
@@ -340,8 +346,9 @@ trait Ownership
 		return $token;
 	}
 
-	public function synchronized(callable $callback, float $wait = 0.0): mixed
+	public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed
 	{
+		Check::grace($grace);
 		$this->take('synchronized', $wait, null, $this->limit > 0 ? $this->weight : 0)
 			?? throw new NotAcquiredException("Lock \"$this->name\": " . ($this->isHeldHere()
 				? 'another object of this process holds it, so this one has waited for itself' : 'somebody else held it until the end of the wait'));
@@ -370,16 +377,50 @@ trait Ownership
 		return $loss === null ? $result : $this->throwLost($loss, $result);
 	}
 
-	public function guard(callable $callback): mixed
+	public function guard(callable $callback, float $grace = 0.0): mixed
 	{
+		Check::grace($grace);
 		if (!$this->isHeld()) {
 			$this->token === null || $this->process !== getmypid()
 				? throw new RedisLockError('RedisLock::guard(): this object does not hold the lock')
 				: $this->throwLost('its lease had expired before guard() was called', null);
 		}
 		$result = $this->call($callback);
+		$this->isSelfRenewing && $this->verify();
 		$loss = $this->isGivenUp ? null : $this->loss();
 		return $loss === null ? $result : $this->throwLost($loss, $result);
+	}
+
+	public function assertHeld(): void
+	{
+		$this->verify();
+		$this->isHeld() || $this->throwLost(match (true) {
+			$this->isGivenUp || $this->acquiredBy !== getmypid() => 'this object does not hold it',
+			$this->until === 0.0 => 'it is not ours any more',
+			default => 'its lease has expired',
+		}, null);
+	}
+
+	/** Asks Redis whether the lock is still ours, at most as often as the extension's thread would renew it. */
+	private function verify(): void
+	{
+		if (!$this->isHeld() || Call::now() < $this->verifiedAt + $this->ttl / 3) {
+			return;
+		}
+		try {
+			// A renewal never shortens a lease, so the shortest one only checks the owner.
+			if ($this->place->renew($this->keys, $this->token->getValue(), 1, $this->weight) === null) {
+				$this->until = 0.0;
+			}
+		} catch (FailureException) {
+			// The lease still counts.
+		}
+		$this->verifiedAt = Call::now();
+	}
+
+	private function now(): float
+	{
+		return Call::now();
 	}
 
 	private function call(callable $callback): mixed
@@ -387,7 +428,7 @@ trait Ownership
 		// A fatal error would free an object that only this call has, and nobody could release its lock.
 		self::$inside[spl_object_id($this)] = $this;
 		try {
-			return $callback($this->fence, $this);
+			return $this->callGuarded($callback, $this->fence);
 		} finally {
 			unset(self::$inside[spl_object_id($this)]);
 		}

@@ -7,7 +7,7 @@ use RedisLock\RedisLockError;
 use RedisLock\UncertainException;
 
 /** A lease on a named resource in Redis or Valkey, as the extension redislock has it. */
-final class RedisLock implements RedisLock\Mutex
+final class RedisLock implements RedisLock\ReadWriteMutex
 {
 	use Ownership;
 

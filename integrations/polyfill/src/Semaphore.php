@@ -7,7 +7,7 @@ use RedisLock\Polyfill\Check;
 use RedisLock\Polyfill\Ownership;
 
 /** A lock that has room for several holders, first come, first served, as the extension redislock has it. */
-final class Semaphore implements Mutex
+final class Semaphore implements CountingSemaphore
 {
 	use Ownership;
 

@@ -6,11 +6,12 @@ namespace RedisLock\Testing;
 use Psr\Clock\ClockInterface;
 use RedisLock;
 use RedisLock\FailureException;
-use RedisLock\MutexFactory;
+use RedisLock\LockProvider;
 use RedisLock\Polyfill\Check;
 use RedisLock\Polyfill\Keys;
 use TypeError;
 use ValueError;
+use WeakMap;
 
 /**
  * For unit tests: gives locks that are in the memory of this process, and otherwise behave as those of RedisLock\Client.
@@ -20,7 +21,7 @@ use ValueError;
  *
  * Time stands still until the test calls advance(), or moves its own clock. A wait takes no time: it moves the clock.
  */
-final class FakeClient implements MutexFactory
+final class FakeClient implements LockProvider
 {
 	/** What every call that would talk to Redis throws: `new ConnectionException('Redis is down')`. Null: all is well. */
 	public ?FailureException $failure = null;
@@ -42,20 +43,27 @@ final class FakeClient implements MutexFactory
 
 	private int $passed = 0;
 
+	/** @var WeakMap<FakeLock, true> */
+	private readonly WeakMap $locks;
+
 	public function __construct(private readonly ?ClockInterface $clock = null)
 	{
 		$this->start = (int) (microtime(true) * 1e6);
+		$this->locks = new WeakMap();
 	}
 
 	/** Lets so many seconds pass. */
 	public function advance(float $seconds): void
 	{
 		$this->passed += (int) round($seconds * 1e6);
+		foreach ($this->locks as $lock => $_) {
+			$lock->renewInBackground();
+		}
 	}
 
 	public function lock(string $name, float|bool $ttl = 30.0, bool $autoRelease = true, float|bool $renewFor = 0.0): FakeLock
 	{
-		return new FakeLock($this, $name, $ttl, $autoRelease, $renewFor);
+		return $this->register(new FakeLock($this, $name, $ttl, $autoRelease, $renewFor));
 	}
 
 	/** As Client::semaphore(). */
@@ -64,7 +72,14 @@ final class FakeClient implements MutexFactory
 		if ($limit < 1 || $limit > 1000 || $weight < 1 || $weight > $limit) {
 			throw new ValueError("\$limit must be from 1 to 1000, and \$weight from 1 to the limit: $limit and $weight given");
 		}
-		return new FakeLock($this, $name, $ttl, $autoRelease, $renewFor, $limit, $weight);
+		return $this->register(new FakeLock($this, $name, $ttl, $autoRelease, $renewFor, $limit, $weight));
+	}
+
+	public function locks(array $names, float|bool $ttl = 30.0, float|bool $renewFor = 0.0): FakeLockSet
+	{
+		$names = Check::names($names);
+		$locks = array_map(fn (string $name): FakeLock => $this->lock($name, $ttl, true, $renewFor), $names);
+		return new FakeLockSet($this, array_combine($names, $locks));
 	}
 
 	public function release(string $name, #[\SensitiveParameter] string $token): bool
@@ -203,6 +218,18 @@ final class FakeClient implements MutexFactory
 	public static function lease(float|bool $ttl): int
 	{
 		return self::time('ttl', $ttl, RedisLock::MIN_TTL, RedisLock::MAX_TTL);
+	}
+
+	/** @internal Ends a lease that could not be renewed during an outage. */
+	public function expire(string $name, #[\SensitiveParameter] string $token): void
+	{
+		unset($this->holders[$name][$token]);
+	}
+
+	private function register(FakeLock $lock): FakeLock
+	{
+		$this->locks[$lock] = true;
+		return $lock;
 	}
 
 	/** @return array<string, array{token: string, fence: int, until: int, permits: int}> who holds the lock now */

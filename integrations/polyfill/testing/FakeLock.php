@@ -5,18 +5,22 @@ namespace RedisLock\Testing;
 
 use Exception;
 use RedisLock;
+use RedisLock\CountingSemaphore;
 use RedisLock\FailureException;
 use RedisLock\LostException;
-use RedisLock\Mutex;
 use RedisLock\NotAcquiredException;
 use RedisLock\Polyfill\Check;
+use RedisLock\Polyfill\Checkpoints;
 use RedisLock\Polyfill\Keys;
+use RedisLock\ReadWriteMutex;
 use RedisLock\RedisLockError;
 use Throwable;
 
-/** A lock of FakeClient. With $renewFor it simply has a lease that long, because nothing can fail to renew it. */
-final class FakeLock implements Mutex
+/** A lock of FakeClient. With $renewFor it has a lease that long, and notices a loss within a third of $ttl. */
+final class FakeLock implements CountingSemaphore, ReadWriteMutex
 {
+	use Checkpoints;
+
 	/** @var array{token: string, fence: int, until: int, permits: int}|null what this object holds, or has held until its lease ended */
 	private ?array $owned = null;
 
@@ -27,6 +31,9 @@ final class FakeLock implements Mutex
 
 	/** The code has released the lock, or detached it. So it is not lost. */
 	private bool $isGivenUp = false;
+
+	/** When the renewal thread of a real lock would last have reached Redis. */
+	private int $renewedAt = 0;
 
 	private readonly int $lease;
 
@@ -109,6 +116,7 @@ final class FakeLock implements Mutex
 
 	public function remaining(): float
 	{
+		$this->renewInBackground();
 		return max(0, ($this->owned['until'] ?? 0) - $this->client->now()) / 1e6;
 	}
 
@@ -122,8 +130,9 @@ final class FakeLock implements Mutex
 		return $this->isHeld() ? $this->owned['token'] : null;
 	}
 
-	public function synchronized(callable $callback, float|bool $wait = 0.0): mixed
+	public function synchronized(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0): mixed
 	{
+		Check::grace($grace);
 		if ($this->take('synchronized', $wait, null, $this->weight) === null) {
 			throw new NotAcquiredException("Lock \"$this->name\": somebody else held it until the end of the wait");
 		}
@@ -136,14 +145,40 @@ final class FakeLock implements Mutex
 		return $this->isGivenUp || $this->giveBack() ? $result : throw $this->lost('we no longer owned it when the callback returned', $result);
 	}
 
-	public function guard(callable $callback): mixed
+	public function guard(callable $callback, float|bool $grace = 0.0): mixed
 	{
+		Check::grace($grace);
 		if (!$this->isHeld()) {
 			throw $this->owned === null ? new RedisLockError('RedisLock::guard(): this object does not hold the lock')
 				: $this->lost('its lease had expired before guard() was called');
 		}
-		$result = $callback($this->fence, $this);
+		$result = $this->callGuarded($callback, $this->fence);
 		return $this->isGivenUp || $this->isHeld() ? $result : throw $this->lost('its lease had expired when the callback returned', $result);
+	}
+
+	public function assertHeld(): void
+	{
+		$this->isHeld() || throw $this->lost(match (true) {
+			$this->isGivenUp || $this->fence === null => 'this object does not hold it',
+			($this->owned['until'] ?? 0) === 0 => 'it is not ours any more',
+			default => 'its lease has expired',
+		});
+	}
+
+	/** @internal What the renewal thread would have found out by now. */
+	public function renewInBackground(): void
+	{
+		$elapsed = ($this->client->now() - $this->renewedAt) / 1e6;
+		if ($this->renewFor === 0 || ($this->owned['until'] ?? 0) <= $this->client->now() || $elapsed < $this->ttl / 3 - 1e-6) {
+			return;
+		}
+		if ($this->client->failure === null) {
+			$this->renewedAt = $this->client->now();
+			$this->owned['until'] = $this->client->extend($this->name, $this->owned['token'], 0) ?? 0;
+		} elseif ($elapsed >= $this->ttl) {
+			$this->client->expire($this->name, $this->owned['token']);
+			$this->owned['until'] = $this->client->now();
+		}
 	}
 
 	public function detach(): string
@@ -195,12 +230,21 @@ final class FakeLock implements Mutex
 		}
 		$this->owned = $granted;
 		$this->isTokenKnown = $isTokenKnown;
-		$this->isGivenUp = false;
+		$this->renewedAt = $this->client->now();
+		$this->beginOwnership();
 		return $this->fence = $granted['fence'];
 	}
 
-	/** @return bool false: it was not ours any more. If Redis cannot be asked, the lease ends the lock */
-	private function giveBack(): bool
+	private function now(): float
+	{
+		return $this->client->now() / 1e6;
+	}
+
+	/**
+	 * @internal
+	 * @return bool false: it was not ours any more. If Redis cannot be asked, the lease ends the lock
+	 */
+	public function giveBack(): bool
 	{
 		try {
 			return $this->release();

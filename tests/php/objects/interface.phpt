@@ -33,7 +33,15 @@ $mutex = [
 	'token(): ?string',
 ];
 same($mutex, $shape('RedisLock\Mutex'), 'RedisLock\Mutex');
-$lock = ['__construct(string $name, float $ttl = 30.0, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0)', ...$mutex,
+$guarded = [...str_replace('): mixed', ', float $grace = 0.0): mixed', $mutex),
+	'assertHeld(): void', 'checkpoint(bool $inDestructor = false): void', 'wasInterrupted(): bool'];
+sort($guarded);
+same($guarded, $shape('RedisLock\GuardedMutex'), 'RedisLock\GuardedMutex');
+foreach (['RedisLock' => 'ReadWriteMutex', 'RedisLock\Semaphore' => 'CountingSemaphore', 'RedisLock\LockSet' => 'MutexSet'] as $class => $name) {
+	$methods = array_values(preg_grep('/^(__construct|metrics|stats)/', $shape($class), PREG_GREP_INVERT));
+	same([true, $methods], [is_a($class, "RedisLock\\$name", true), $shape("RedisLock\\$name")], "$name has all of $class");
+}
+$lock = ['__construct(string $name, float $ttl = 30.0, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0)', ...$guarded,
 	'acquireRead(float $wait = 0.0): ?int', 'downgrade(): ?int', 'metrics(): string', 'stats(): array', 'upgrade(): ?int'];
 sort($lock);
 same($lock, $shape('RedisLock'), 'RedisLock');
@@ -51,7 +59,7 @@ $client = [
 	'initializeQuorum(): void',
 	'inspect(string $name): array',
 	'lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0): RedisLock',
-	'locks(array $names, float $ttl = 30.0): RedisLock\LockSet',
+	'locks(array $names, float $ttl = 30.0, float $renewFor = 0.0): RedisLock\LockSet',
 	'release(string $name, #[SensitiveParameter] string $token): bool',
 	'renew(string $name, #[SensitiveParameter] string $token, float $ttl): bool',
 	'semaphore(string $name, int $limit, float $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float $renewFor = 0.0): RedisLock\Semaphore',
@@ -59,7 +67,7 @@ $client = [
 same($client, $shape('RedisLock\Client'), 'RedisLock\Client');
 $semaphore = [
 	'__construct(string $name, int $limit, float $ttl = 30.0, int $weight = 1, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0)',
-	...$mutex,
+	...$guarded,
 ];
 same($semaphore, $shape('RedisLock\Semaphore'), 'RedisLock\Semaphore');
 same(['MIN_TTL' => 0.01, 'MAX_TTL' => 2678400.0, 'MAX_WAIT' => 86400.0, 'MAX_NAME_LENGTH' => 1024], (new ReflectionClass('RedisLock'))->getConstants(), 'constants');
@@ -68,8 +76,10 @@ same(true, (new ReflectionClass('RedisLock\Client'))->implementsInterface('Redis
 $classes = (new ReflectionExtension('redislock'))->getClassNames();
 sort($classes);
 same([
-	'RedisLock', 'RedisLock\Client', 'RedisLock\ConnectionException', 'RedisLock\FailureException', 'RedisLock\LockSet', 'RedisLock\LostException', 'RedisLock\Mutex',
-	'RedisLock\MutexFactory', 'RedisLock\NotAcquiredException', 'RedisLock\QuorumException', 'RedisLock\RedisLockError', 'RedisLock\RedisLockException',
+	'RedisLock', 'RedisLock\Client', 'RedisLock\ConnectionException', 'RedisLock\CountingSemaphore', 'RedisLock\FailureException',
+	'RedisLock\GuardedMutex', 'RedisLock\LockProvider', 'RedisLock\LockSet', 'RedisLock\LostException', 'RedisLock\Mutex',
+	'RedisLock\MutexFactory', 'RedisLock\MutexSet', 'RedisLock\NotAcquiredException', 'RedisLock\QuorumException',
+	'RedisLock\ReadWriteMutex', 'RedisLock\RedisLockError', 'RedisLock\RedisLockException',
 	'RedisLock\Semaphore', 'RedisLock\ServerException', 'RedisLock\UncertainException',
 ], $classes, 'these and no other classes');
 same([], (new ReflectionExtension('redislock'))->getFunctions(), 'and no functions');
@@ -77,4 +87,4 @@ same([], (new ReflectionExtension('redislock'))->getConstants(), 'and no constan
 done();
 ?>
 --EXPECT--
-11 checks passed
+15 checks passed

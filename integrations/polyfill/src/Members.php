@@ -1,0 +1,98 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Polyfill;
+
+use RedisLock\FailureException;
+use RedisLock\LostException;
+use RedisLock\Mutex;
+use RedisLock\RedisLockError;
+
+/**
+ * What the lock sets of the polyfill and of FakeClient do with the members in $this->locks.
+ *
+ * @internal
+ */
+trait Members
+{
+	use Checkpoints;
+	use Unique;
+
+	/** The locks were not acquired yet, or the caller has released them. */
+	private bool $isGivenUp = true;
+
+	public function renew(?float $ttl = null): bool
+	{
+		foreach ($this->locks as $lock) {
+			if (!$lock->renew($ttl)) {
+				return false;
+			}
+		}
+		return true;
+	}
+
+	public function release(): bool
+	{
+		$all = true;
+		$problem = null;
+		foreach (array_reverse($this->locks) as $lock) {
+			try {
+				$all = $lock->release() && $all;
+			} catch (FailureException $thrown) {
+				$problem ??= $thrown;
+			}
+		}
+		$this->isGivenUp = $problem === null;
+		return $problem === null ? $all : throw $problem;
+	}
+
+	public function isHeld(): bool
+	{
+		return $this->remaining() > 0.0;
+	}
+
+	public function remaining(): float
+	{
+		return min(array_map(fn (Mutex $lock): float => $lock->remaining(), $this->locks));
+	}
+
+	public function assertHeld(): void
+	{
+		foreach ($this->locks as $lock) {
+			$lock->assertHeld();
+		}
+	}
+
+	public function guard(callable $callback, float $grace = 0.0): mixed
+	{
+		Check::grace($grace);
+		if (!$this->isHeld()) {
+			throw $this->isGivenUp
+				? new RedisLockError('RedisLock\LockSet::guard(): this object does not hold its locks')
+				: new LostException('We no longer owned all of the locks when guard() was called');
+		}
+		$result = $this->callGuarded($callback, $this->fences());
+		try {
+			if (!$this->isGivenUp) {
+				$this->assertHeld();
+			}
+		} catch (LostException) {
+			throw self::lostAtReturn($result);
+		}
+		return $result;
+	}
+
+	/** @return array<int> */
+	private function fences(): array
+	{
+		return array_map(fn (Mutex $lock): int => (int) $lock->fence(), $this->locks);
+	}
+
+	private static function lostAtReturn(mixed $result): LostException
+	{
+		$lost = new LostException('We no longer owned all of the locks when the callback returned');
+		$lost->result = $result;
+		return $lost;
+	}
+}

@@ -1,0 +1,71 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Testing;
+
+use RedisLock\MutexSet;
+use RedisLock\NotAcquiredException;
+use RedisLock\Polyfill\Check;
+use RedisLock\Polyfill\Members;
+use RedisLock\RedisLockError;
+
+/** Several locks of FakeClient: all of them or none. */
+final class FakeLockSet implements MutexSet
+{
+	use Members;
+
+	/**
+	 * @internal FakeClient makes it.
+	 * @param non-empty-array<FakeLock> $locks by their names, in the order in which they are taken
+	 */
+	public function __construct(private readonly FakeClient $client, private readonly array $locks)
+	{
+	}
+
+	public function acquire(float|bool $wait = 0.0): ?array
+	{
+		$end = $this->client->now() + FakeClient::time('wait', $wait, 0.0, \RedisLock::MAX_WAIT);
+		if ($this->isHeld()) {
+			throw new RedisLockError('This RedisLock\LockSet holds its locks already');
+		}
+		// The first leases can expire during the wait for a later lock.
+		do {
+			$this->giveBack();
+			foreach ($this->locks as $lock) {
+				if ($lock->acquire(max(0, $end - $this->client->now()) / 1e6) === null) {
+					$this->giveBack();
+					return null;
+				}
+			}
+		} while (!$this->renew());
+		$this->beginOwnership();
+		return $this->fences();
+	}
+
+	public function synchronized(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0): mixed
+	{
+		Check::grace($grace);
+		if ($this->acquire($wait) === null) {
+			throw new NotAcquiredException('Somebody else held one of the locks until the end of the wait');
+		}
+		try {
+			$result = $this->guard($callback);
+		} finally {
+			$wasHeld = $this->isGivenUp || $this->giveBack();
+		}
+		return $wasHeld ? $result : throw self::lostAtReturn($result);
+	}
+
+	private function now(): float
+	{
+		return $this->client->now() / 1e6;
+	}
+
+	/** @return bool false: at least one was no longer ours */
+	private function giveBack(): bool
+	{
+		$released = array_map(fn (FakeLock $lock): bool => $lock->giveBack(), array_reverse($this->locks));
+		return !in_array(false, $released, true);
+	}
+}

@@ -1,0 +1,175 @@
+#include "holder.h"
+
+#include "../core/base/rl_clock.h"
+#include "../core/keeper/rl_keeper.h"
+#include "../core/lock/rl_lock_calls.h"
+#include "exceptions.h"
+#include "interrupt.h"
+#include "safe_point.h"
+
+#include "zend_fibers.h"
+
+/* How long code may run on that might be part of a catch block. */
+enum {
+	PATIENCE_US = 10 * RL_US_PER_S
+};
+
+bool php_redislock_holder_prepare(const php_redislock_holder *holder, rl_error *error)
+{
+	if (holder->keep_us == 0 || rl_keeper_start(holder->client->runtime)) {
+		return true;
+	}
+	rl_error_set(error, RL_SYSTEM, "the system gives no thread that could renew the lease (renewFor)");
+	return false;
+}
+
+rl_status php_redislock_holder_begin(php_redislock_holder *holder, rl_error *error)
+{
+	holder->given_up = holder->guarded = false;
+	/* A callback that takes its lock again has been interrupted all the same. */
+	holder->interrupted = holder->interrupted && holder->listeners > 0;
+	holder->impatient_at = 0;
+	if (holder->keep_us > 0) {
+		holder->keep_until = rl_runtime_now(holder->client->runtime) + holder->keep_us;
+	}
+	return php_redislock_holder_keep(holder, error);
+}
+
+rl_status php_redislock_holder_keep(php_redislock_holder *holder, rl_error *error)
+{
+	const rl_listener listener = {.tell = php_redislock_request_interrupt, .context = &EG(vm_interrupt)};
+	bool kept = true;
+
+	holder->told = false;
+	if (holder->keep_us == 0) {
+		return RL_OK;
+	}
+	for (int i = 0; i < holder->count && kept; i++) {
+		kept = rl_keeper_keep(&holder->locks[i], holder->client, holder->keep_until, listener);
+	}
+	if (kept) {
+		php_redislock_holder_listen(holder, 0);
+		return RL_OK;
+	}
+	for (int i = holder->count; i-- > 0;) {
+		rl_lock_abandon(&holder->locks[i], holder->client);
+	}
+	return rl_error_set(error, RL_SYSTEM, "out of memory");
+}
+
+void php_redislock_holder_listen(php_redislock_holder *holder, int change)
+{
+	holder->listeners += change;
+	for (int i = 0; i < holder->count; i++) {
+		if (holder->locks[i].kept != NULL) {
+			atomic_store(&holder->locks[i].kept->listens, holder->listeners > 0);
+		}
+	}
+}
+
+static bool is_inherited(const php_redislock_holder *holder, const rl_lock *lock)
+{
+	return lock->process != rl_runtime_process(holder->client->runtime);
+}
+
+static rl_kept_state get_state(const rl_lock *lock)
+{
+	return lock->kept == NULL ? RL_KEPT_FINE : rl_kept_get_state(lock->kept);
+}
+
+const rl_lock *php_redislock_holder_reported(const php_redislock_holder *holder)
+{
+	for (int i = 0; i < holder->count; i++) {
+		if (get_state(&holder->locks[i]) != RL_KEPT_FINE && !is_inherited(holder, &holder->locks[i])) {
+			return &holder->locks[i];
+		}
+	}
+	return NULL;
+}
+
+/* Also asks the clock: the lease may not renew itself, or the whole process may have been paused. */
+static const rl_lock *find_lost(const php_redislock_holder *holder)
+{
+	for (int i = 0; i < holder->count; i++) {
+		if (get_state(&holder->locks[i]) != RL_KEPT_FINE || !rl_lock_is_held(&holder->locks[i], holder->client)) {
+			return &holder->locks[i];
+		}
+	}
+	return NULL;
+}
+
+bool php_redislock_holder_postpones(php_redislock_holder *holder, const zend_execute_data *base, bool in_destructor)
+{
+	const int64_t now = rl_clock_now();
+
+	if (holder->impatient_at == 0) {
+		holder->impatient_at = now + PATIENCE_US;
+	}
+	return php_redislock_must_finish(base, now < holder->impatient_at, in_destructor);
+}
+
+static const char *explain(const php_redislock_holder *holder, const rl_lock *lost)
+{
+	if (holder->given_up || is_inherited(holder, lost)) {
+		return "this object does not hold it";
+	}
+	switch (get_state(lost)) {
+		case RL_KEPT_AT_RISK:
+			return "its lease is about to end, and Redis does not renew it";
+		case RL_KEPT_TIME_IS_UP:
+			return "the time for which it was to be renewed (renewFor) is over";
+		default:
+			return rl_lock_valid_until(lost) == 0 ? "it is not ours any more" : "its lease has expired";
+	}
+}
+
+void php_redislock_holder_throw(php_redislock_holder *holder, const rl_lock *lost)
+{
+	holder->impatient_at = 0;
+	holder->told = true;
+	php_redislock_throw_lost_lock(lost, holder->client, explain(holder, lost), &EG(uninitialized_zval));
+}
+
+void php_redislock_holder_assert(php_redislock_holder *holder)
+{
+	const rl_lock *lost = find_lost(holder);
+
+	if (lost != NULL) {
+		php_redislock_holder_throw(holder, lost);
+	}
+}
+
+/* The outermost guard() or synchronized() of the same object in this fiber or coroutine, or NULL. */
+static const zend_execute_data *find_guard_frame(const zend_execute_data *call)
+{
+	const zend_execute_data *bottom = EG(active_fiber) == NULL ? NULL : EG(active_fiber)->stack_bottom;
+	const zend_execute_data *frame = call->prev_execute_data;
+	const zend_execute_data *found = NULL;
+
+	for (; frame != NULL && frame != bottom; frame = frame->prev_execute_data) {
+		if (frame->func != NULL && frame->func->type == ZEND_INTERNAL_FUNCTION && Z_TYPE(frame->This) == IS_OBJECT
+			&& Z_OBJ(frame->This) == Z_OBJ(call->This)) {
+			found = frame;
+		}
+	}
+	return found;
+}
+
+void php_redislock_holder_checkpoint(php_redislock_holder *holder, zend_execute_data *execute_data)
+{
+	const rl_lock *lost = find_lost(holder);
+	const zend_execute_data *base;
+	bool in_destructor = false;
+
+	if (zend_parse_parameters(ZEND_NUM_ARGS(), "|b", &in_destructor) == FAILURE) {
+		return;
+	}
+	/* A forked child inherits the hooks of its parent, which goes on holding the lock. */
+	if (lost == NULL || holder->given_up || is_inherited(holder, lost)) {
+		return;
+	}
+	base = find_guard_frame(execute_data);
+	if ((base != NULL || !holder->guarded) && !php_redislock_holder_postpones(holder, base, in_destructor)) {
+		php_redislock_holder_throw(holder, lost);
+	}
+}

@@ -1,0 +1,49 @@
+/* What RedisLock, Semaphore and LockSet share: leases that renew themselves, and the report of their loss. */
+#ifndef PHP_REDISLOCK_HOLDER_H
+#define PHP_REDISLOCK_HOLDER_H
+
+#include "../../php_redislock.h"
+#include "../core/lock/rl_lock.h"
+
+typedef struct php_redislock_holder {
+	/* Borrowed from the object that embeds the holder. */
+	rl_lock *locks;
+	int count;
+	const rl_client *client;
+
+	int64_t keep_us;      /* for how long the leases are renewed in the background; 0: they are not */
+	int64_t keep_until;   /* the end of that, in the present ownership */
+	int64_t impatient_at; /* see php_redislock_must_finish(); 0: no report is postponed */
+	int listeners;        /* running callbacks that may be interrupted */
+	bool given_up;        /* not acquired yet, released or detached */
+	bool guarded;         /* a callback has run in this ownership */
+	bool told;            /* a LostException was thrown in this ownership */
+	bool interrupted;     /* one was thrown between two opcodes */
+} php_redislock_holder;
+
+/* Starts the renewal thread if it will be needed. Called before anything is sent. False: `error` says why not. */
+bool php_redislock_holder_prepare(const php_redislock_holder *holder, rl_error *error);
+
+/* An ownership begins, and with it the time for which it is renewed. On failure the locks are released. */
+rl_status php_redislock_holder_begin(php_redislock_holder *holder, rl_error *error);
+
+/* Resumes the renewal after an upgrade or a downgrade. On failure the locks are released. */
+rl_status php_redislock_holder_keep(php_redislock_holder *holder, rl_error *error);
+
+/* Adds `change` to the listeners. While there is one, the renewal thread reports a loss with interrupts. */
+void php_redislock_holder_listen(php_redislock_holder *holder, int change);
+
+/* A lock that the renewal thread has found lost or about to expire, or NULL. Always NULL in a forked child. */
+const rl_lock *php_redislock_holder_reported(const php_redislock_holder *holder);
+
+/* Whether a LostException must wait for clean-up code that runs above the frame `base`. */
+bool php_redislock_holder_postpones(php_redislock_holder *holder, const zend_execute_data *base, bool in_destructor);
+
+/* Throws the LostException for one of the holder's locks. */
+void php_redislock_holder_throw(php_redislock_holder *holder, const rl_lock *lost);
+
+/* assertHeld() and checkpoint(); the latter reads the arguments of its own call. */
+void php_redislock_holder_assert(php_redislock_holder *holder);
+void php_redislock_holder_checkpoint(php_redislock_holder *holder, zend_execute_data *execute_data);
+
+#endif

@@ -1,0 +1,18 @@
+/*
+ * Requests for an interrupt of PHP's VM. None is made while Swoole runs coroutines: its handler takes every interrupt
+ * for the end of a time slice, and switches coroutines in the middle of code that does not expect it.
+ */
+#ifndef PHP_REDISLOCK_INTERRUPT_H
+#define PHP_REDISLOCK_INTERRUPT_H
+
+#include "../../php_redislock.h"
+
+/* Called before any PHP code of a request runs. */
+void php_redislock_interrupt_begin_request(void);
+
+bool php_redislock_may_interrupt(void);
+
+/* Sets the EG(vm_interrupt) of a PHP thread, if that is allowed. Any thread may call it. */
+void php_redislock_request_interrupt(void *vm_interrupt);
+
+#endif

@@ -1,0 +1,17 @@
+/* Where running PHP code can bear an exception that it did not cause. */
+#ifndef PHP_REDISLOCK_SAFE_POINT_H
+#define PHP_REDISLOCK_SAFE_POINT_H
+
+#include "../../php_redislock.h"
+
+/*
+ * Whether a catch, a finally, a destructor or a signal handler runs above the frame `base`, or a class is being loaded.
+ * Opcache can hide where a catch block ends; `patient` counts the code that follows it as part of it.
+ * With `in_destructor`, destructors do not count.
+ */
+bool php_redislock_must_finish(const zend_execute_data *base, bool patient, bool in_destructor);
+
+/* Whether an interrupt handler can throw in this frame. If true, the frame is prepared and the caller must throw. */
+bool php_redislock_prepare_throw(zend_execute_data *frame);
+
+#endif
