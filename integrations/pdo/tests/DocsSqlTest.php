@@ -21,6 +21,8 @@ use RuntimeException;
  *   <!-- sql with {"id": 7} rows 1 -->     the values of its placeholders, and how many rows its last statement must
  *                                          change or return. Of BEGIN … COMMIT it is the one before the COMMIT
  *   <!-- sql again {"id": 8} rows 0 -->    run it once more, with these values changed
+ *
+ * :sameFence gets the value of :fence. MySQL's native prepares reject a placeholder that a statement names twice.
  */
 final class DocsSqlTest extends TestCase
 {
@@ -29,13 +31,14 @@ final class DocsSqlTest extends TestCase
 	/** How many blocks a page has at least for each database. One that has lost its SQL is not tested any more. */
 	private const PAGES = ['fencing.md' => 20, 'fence-guard.md' => 1];
 
-	/** @return iterable<string, array{string, string}> */
+	/** @return iterable<string, array{string, string, bool}> */
 	public static function pages(): iterable
 	{
 		foreach (array_keys(self::PAGES) as $page) {
 			foreach (Server::DRIVERS as $driver) {
-				yield "$page, $driver" => [$page, $driver];
+				yield "$page, $driver" => [$page, $driver, false];
 			}
+			yield "$page, mysql with emulated prepares" => [$page, 'mysql', true];
 		}
 	}
 
@@ -90,12 +93,13 @@ final class DocsSqlTest extends TestCase
 		return $block;
 	}
 
-	private function connect(string $driver): PDO
+	private function connect(string $driver, bool $emulated): PDO
 	{
 		if ($driver === 'sqlite') {
 			$pdo = new PDO('sqlite::memory:');
 		} else {
 			$pdo = Server::fresh($driver)->connect();
+			$pdo->setAttribute(PDO::ATTR_EMULATE_PREPARES, $emulated);
 			$pdo->exec(['pgsql' => 'DROP SCHEMA IF EXISTS docs CASCADE', 'mysql' => 'DROP DATABASE IF EXISTS docs'][$driver]);
 			$pdo->exec(['pgsql' => 'CREATE SCHEMA docs', 'mysql' => 'CREATE DATABASE docs'][$driver]);
 			$pdo->exec(['pgsql' => 'SET search_path = docs', 'mysql' => 'USE docs'][$driver]);
@@ -116,7 +120,7 @@ final class DocsSqlTest extends TestCase
 			$statement = $pdo->prepare($sql);
 			preg_match_all('/(?<!:):([A-Za-z]+)/', $sql, $names);
 			foreach (array_unique($names[1]) as $name) {
-				$value = $values[$name] ?? throw new RuntimeException("no value for :$name");
+				$value = $values[$name === 'sameFence' ? 'fence' : $name] ?? throw new RuntimeException("no value for :$name");
 				$statement->bindValue($name, $value, is_int($value) ? PDO::PARAM_INT : PDO::PARAM_STR);
 			}
 			$statement->execute();
@@ -128,9 +132,9 @@ final class DocsSqlTest extends TestCase
 	}
 
 	#[DataProvider('pages')]
-	public function testEveryBlock(string $page, string $driver): void
+	public function testEveryBlock(string $page, string $driver, bool $emulated): void
 	{
-		$pdo = $this->connect($driver);
+		$pdo = $this->connect($driver, $emulated);
 		$count = 0;
 		foreach (self::blocks($page) as $block) {
 			if (!in_array($driver, $block['on'], true)) {
