@@ -41,15 +41,15 @@ no_trace_of_a_machine() {
 # A file that is not in package.xml is not in the package, and nobody notices before a user does.
 lists_are_complete() { in_tree scripts/package-files --check; }
 
-# docs/operations.md is where a person on call looks up what doctor said, and what a status means.
+# The manual is where a person on call looks up what doctor said, and what a status means.
 operations_page_is_complete() {
 	diff <(cd "$root" && grep -rhozP "Finding(::(problem|warning|hint)|)\(\s*'[a-z-]+'|new self\('[a-z-]+'" tool/Doctor | tr '\0' '\n' |
 		grep -oE "'[a-z-]+'" | tr -d "'" | sort -u) \
-		<(sed -n '/^## What doctor finds/,/^## /s/^| `\([a-z-]*\)` .*/\1/p' "$root/docs/operations.md" | sort -u) |
-		sed -n 's/^</doctor finds, and docs\/operations.md does not know:/p; s/^>/docs\/operations.md has, and doctor does not find:/p'
+		<(sed -n '/^## What doctor finds/,/^## /s/^| `\([a-z-]*\)` .*/\1/p' "$root/docs/troubleshooting.md" | sort -u) |
+		sed -n 's/^</doctor finds, and docs\/troubleshooting.md does not know:/p; s/^>/docs\/troubleshooting.md has, and doctor does not find:/p'
 	diff <(sed -n 's/.*public const [A-Z]* = \([0-9]*\);/\1/p' "$root/tool/ExitCode.php" | sort -u) \
-		<(sed -n '/^### Exit status/,/^##/s/^| \([0-9]*\) .*/\1/p' "$root/docs/operations.md" | sort -u) |
-		sed -n 's/^[<>]/exit status, in tool\/ExitCode.php or in docs\/operations.md only:/p'
+		<(sed -n '/^## Exit status/,/^##/s/^| \([0-9]*\) .*/\1/p' "$root/docs/cli.md" | sort -u) |
+		sed -n 's/^[<>]/exit status, in tool\/ExitCode.php or in docs\/cli.md only:/p'
 	return 0
 }
 
@@ -74,7 +74,7 @@ every_php_file_parses() {
 		}') 2>&1
 }
 
-# Each row of the tables of faults in docs/guarantees.md names the tests that prove it, and each of them is there.
+# Each row of the tables of faults in docs/internals/faults.md names the tests that prove it, and each of them is there.
 rows_name_tests() {
 	local row names name header=
 	while IFS= read -r row; do
@@ -90,7 +90,7 @@ rows_name_tests() {
 		for name in ${names//,/ }; do
 			compgen -G "$root/tests/php/$name.phpt" >/dev/null || echo "tests/php/$name.phpt is not there: $row"
 		done
-	done <"$root/docs/guarantees.md"
+	done <"$root/docs/internals/faults.md"
 }
 
 # A link to a heading that was renamed opens the page at its top, and nobody notices.
@@ -124,10 +124,10 @@ run_checks() {
 	check "check: OpenSSL and hiredis are used in one place each" libraries_are_used_in_one_place
 	check "check: no path or host of a machine" no_trace_of_a_machine
 	check "check: package.xml, config.m4 and config.w32 list every file" lists_are_complete
-	check "check: docs/operations.md has every finding of doctor and every exit status" operations_page_is_complete
+	check "check: the manual has every finding of doctor and every exit status" operations_page_is_complete
 	check "check: shell scripts parse" shell_is_clean
 	check "check: PHP files parse" every_php_file_parses
 	check "check: links in the documentation lead to headings" links_lead_to_headings
 	check "check: workflows name files that are there" workflows_name_files
-	check "check: docs/guarantees.md names a test for each fault" rows_name_tests
+	check "check: docs/internals/faults.md names a test for each fault" rows_name_tests
 }

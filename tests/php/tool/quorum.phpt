@@ -33,7 +33,7 @@ foreach ([3, 5] as $count) {
 	$again = tool(['quorum-init', '--yes', '--json'], $environment);
 	same([1, false], [$again['status'], json_decode($again['out'], true)['initialized']], 'not a second time');
 	check(!array_intersect(['node-new', 'node-sits-out', 'lock-fails'], array_column(doctor([], $environment)['all'], 'id')), 'doctor finds them in service');
-	// As in docs/quorum.md.
+	// As in docs/redis-setup.md.
 	$quorum->each(null, fn (RespConnection $node) => $node->must('ACL', 'SETUSER', 'app', 'on', '>s3cret', '~*', 'nocommands', '+eval', '+evalsha', '+del', '+exists', '+get', '+info', '+pexpire', '+pttl', '+set', '+time'));
 	$said = doctor([], ['REDISLOCK_SERVERS' => implode(',', $quorum->dsns('app:s3cret'))] + $environment);
 	check(!array_intersect(['missing-command', 'blpop-forbidden', 'lock-fails'], array_column($said['all'], 'id')), 'the rights of the documentation are enough', said: $said['all']);

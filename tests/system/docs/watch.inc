@@ -1,3 +1,3 @@
 <?php
-/* The job of docs/recipes.md that one can watch, for a test: longer than its lease, but no minute. */
+/* The job of docs/renewal.md that one can watch, for a test: a few steps instead of an hour. */
 $seconds = 3;
