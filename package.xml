@@ -36,20 +36,31 @@ The first version. See CHANGELOG.md.
   <file name="bin/redislock" role="script"><tasks:replace from="@data_dir@" to="data_dir" type="pear-config"/></file>
   <file name="config.m4" role="src"/>
   <file name="config.w32" role="src"/>
+  <file name="docs/api.md" role="doc"/>
+  <file name="docs/cli.md" role="doc"/>
+  <file name="docs/configuration.md" role="doc"/>
+  <file name="docs/failover.md" role="doc"/>
   <file name="docs/fence-guard.md" role="doc"/>
   <file name="docs/fencing.md" role="doc"/>
   <file name="docs/guarantees.md" role="doc"/>
   <file name="docs/images/network.svg" role="doc"/>
   <file name="docs/install.md" role="doc"/>
+  <file name="docs/internals/faults.md" role="doc"/>
+  <file name="docs/internals/keys.md" role="doc"/>
+  <file name="docs/internals/quorum-proof.md" role="doc"/>
   <file name="docs/laravel.md" role="doc"/>
+  <file name="docs/locks.md" role="doc"/>
   <file name="docs/metrics.md" role="doc"/>
-  <file name="docs/operations.md" role="doc"/>
   <file name="docs/performance.md" role="doc"/>
+  <file name="docs/polyfill.md" role="doc"/>
   <file name="docs/quorum.md" role="doc"/>
   <file name="docs/recipes.md" role="doc"/>
-  <file name="docs/reference.md" role="doc"/>
+  <file name="docs/redis-setup.md" role="doc"/>
+  <file name="docs/renewal.md" role="doc"/>
+  <file name="docs/shared-locks.md" role="doc"/>
   <file name="docs/symfony.md" role="doc"/>
-  <file name="docs/tls.md" role="doc"/>
+  <file name="docs/testing.md" role="doc"/>
+  <file name="docs/troubleshooting.md" role="doc"/>
   <file name="docs/versions.md" role="doc"/>
   <file name="examples/transfer.php" role="doc"/>
   <file name="man/redislock.1" role="man"/>
