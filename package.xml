@@ -178,6 +178,7 @@ The first version. See CHANGELOG.md.
   <file name="src/lua/lib/node_ready.lua" role="src"/>
   <file name="src/lua/lib/node_time.lua" role="src"/>
   <file name="src/lua/lib/permits.lua" role="src"/>
+  <file name="src/lua/lib/replicate.lua" role="src"/>
   <file name="src/lua/lib/reservation_left.lua" role="src"/>
   <file name="src/lua/lib/reserve.lua" role="src"/>
   <file name="src/lua/lib/settle_fence.lua" role="src"/>
@@ -395,6 +396,7 @@ The first version. See CHANGELOG.md.
   <file name="tests/php/keeper/processes.phpt" role="test"/>
   <file name="tests/php/keeper/races.phpt" role="test"/>
   <file name="tests/php/keeper/renewals.phpt" role="test"/>
+  <file name="tests/php/keeper/replicas.phpt" role="test"/>
   <file name="tests/php/keeper/told.phpt" role="test"/>
   <file name="tests/php/metrics/counters.phpt" role="test"/>
   <file name="tests/php/metrics/failures.phpt" role="test"/>

@@ -11,6 +11,7 @@
 --       {0}: the token does not hold the lock
 --       {2}: this call had attached, and another owner has got a fence since. A new number takes the lock over again
 --include lib/new_fence.lua
+--include lib/replicate.lua
 
 if redis.call('GET', KEYS[1]) == ARGV[1] then
 	-- The calls that attached to this lock and their fences, the last one first.
@@ -22,7 +23,7 @@ if redis.call('GET', KEYS[1]) == ARGV[1] then
 		if string.sub(calls, 1, #ARGV[4]) ~= ARGV[4] or fence ~= redis.pcall('GET', KEYS[2]) then
 			return {2}
 		end
-		return {1, fence, left}
+		return {1, fence, replicate(KEYS[1])}
 	end
 	local problem
 	fence, problem = new_fence(KEYS[2], ARGV[3])

@@ -5,6 +5,7 @@
 -- Answers {1, what is left of the lease in ms}. {0}: the token holds no permit.
 --include lib/clock.lua
 --include lib/permits.lua
+--include lib/replicate.lua
 
 local text, now = clock()
 local ms = math.floor(now / 1000)
@@ -12,7 +13,7 @@ local state = redis.call('GET', KEYS[1])
 if state == ARGV[1] then
 	-- The answer to permit_turn was lost, and it is exclusive.
 	redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')
-	return {1, redis.call('PTTL', KEYS[1])}
+	return {1, replicate(KEYS[1])}
 end
 local ends = state and string.sub(state, 1, 7) == 'shared:' and redis.call('ZSCORE', KEYS[2], ARGV[1])
 if not ends or tonumber(ends) < ms then
@@ -21,7 +22,9 @@ if not ends or tonumber(ends) < ms then
 	return {0}
 end
 -- First, because with full memory Redis refuses a ZADD before a script has written.
-redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')
+if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then
+	replicate(KEYS[1])
+end
 for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do
 	redis.call('ZADD', KEYS[2], 'GT', ms + ARGV[2], permit)
 end

@@ -7,6 +7,7 @@
 --include lib/door.lua
 --include lib/invite.lua
 --include lib/new_fence.lua
+--include lib/replicate.lua
 
 local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)
 local text, now = clock()
@@ -43,6 +44,7 @@ if done then
 	if ARGV[4] == 'exclusive' and (tonumber(made) or 0) > tonumber(ARGV[5]) then
 		-- By that send, and nobody else can have got one since. A smaller one is from before: a call to become shared never
 		-- came here, or was forgotten.
+		replicate(lock)
 		return made
 	end
 end

@@ -3,11 +3,13 @@
 -- KEYS  lock
 -- ARGV  1 token   2 lease in ms
 -- Answers {1, what is left of the lease in ms}. {0}: the token does not hold the lock.
+--include lib/replicate.lua
+
 if redis.call('GET', KEYS[1]) == ARGV[1] then
 	if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then
 		return {1, ARGV[2]}
 	end
-	local left = redis.call('PTTL', KEYS[1])
+	local left = replicate(KEYS[1])
 	if left >= 0 then
 		return {1, left}
 	end

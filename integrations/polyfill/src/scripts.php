@@ -155,6 +155,13 @@ end
 local now = time[1] .. string.sub('000000' .. time[2], -6)
 return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))
 end
+local function replicate(key)
+local left = redis.call('PTTL', key)
+if left >= 0 then
+redis.call('PEXPIRE', key, math.max(left, 1))
+end
+return left
+end
 if redis.call('GET', KEYS[1]) == ARGV[1] then
 local calls = redis.call('GET', KEYS[3]) or ''
 local fence = string.match(calls, ARGV[4] .. ' (%d+)')
@@ -164,7 +171,7 @@ redis.call('PEXPIRE', KEYS[1], 0, 'GT')
 if string.sub(calls, 1, #ARGV[4]) ~= ARGV[4] or fence ~= redis.pcall('GET', KEYS[2]) then
 return {2}
 end
-return {1, fence, left}
+return {1, fence, replicate(KEYS[1])}
 end
 local problem
 fence, problem = new_fence(KEYS[2], ARGV[3])
@@ -967,19 +974,28 @@ local function has_permits(holders, token, weight, ms)
 local ends = redis.call('ZSCORE', holders, weight == 1 and token or token .. ':' .. weight)
 return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token .. ':' .. weight + 1)
 end
+local function replicate(key)
+local left = redis.call('PTTL', key)
+if left >= 0 then
+redis.call('PEXPIRE', key, math.max(left, 1))
+end
+return left
+end
 local text, now = clock()
 local ms = math.floor(now / 1000)
 local state = redis.call('GET', KEYS[1])
 if state == ARGV[1] then
 redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')
-return {1, redis.call('PTTL', KEYS[1])}
+return {1, replicate(KEYS[1])}
 end
 local ends = state and string.sub(state, 1, 7) == 'shared:' and redis.call('ZSCORE', KEYS[2], ARGV[1])
 if not ends or tonumber(ends) < ms then
 redis.call('PEXPIRE', KEYS[1], 0, 'GT')
 return {0}
 end
-redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')
+if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then
+replicate(KEYS[1])
+end
 for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do
 redis.call('ZADD', KEYS[2], 'GT', ms + ARGV[2], permit)
 end
@@ -1133,6 +1149,13 @@ end
 local now = time[1] .. string.sub('000000' .. time[2], -6)
 return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))
 end
+local function replicate(key)
+local left = redis.call('PTTL', key)
+if left >= 0 then
+redis.call('PEXPIRE', key, math.max(left, 1))
+end
+return left
+end
 local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)
 local text, now = clock()
 local ms = math.floor(now / 1000)
@@ -1162,6 +1185,7 @@ redis.call('PEXPIRE', holders, lease, 'GT')
 end
 local made = redis.call('GET', fence_key)
 if ARGV[4] == 'exclusive' and (tonumber(made) or 0) > tonumber(ARGV[5]) then
+replicate(lock)
 return made
 end
 end
@@ -1279,11 +1303,18 @@ end
 return {0, stored}
 LUA,
 'renew' => <<<'LUA'
+local function replicate(key)
+local left = redis.call('PTTL', key)
+if left >= 0 then
+redis.call('PEXPIRE', key, math.max(left, 1))
+end
+return left
+end
 if redis.call('GET', KEYS[1]) == ARGV[1] then
 if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then
 return {1, ARGV[2]}
 end
-local left = redis.call('PTTL', KEYS[1])
+local left = replicate(KEYS[1])
 if left >= 0 then
 return {1, left}
 end

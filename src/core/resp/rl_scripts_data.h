@@ -156,8 +156,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_ATTACH] = {
 		"attach",
-		"371007af758a1ba556d9ec3638372402888a15cd",
-		1650,
+		"5492c7c49db7637116231934f468ba6d3378111e",
+		1815,
 		"local function settle_fence(key, retention, now, stored)\n"
 		"if not stored then\n"
 		"return now\n"
@@ -187,6 +187,13 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
 		"return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))\n"
 		"end\n"
+		"local function replicate(key)\n"
+		"local left = redis.call('PTTL', key)\n"
+		"if left >= 0 then\n"
+		"redis.call('PEXPIRE', key, math.max(left, 1))\n"
+		"end\n"
+		"return left\n"
+		"end\n"
 		"if redis.call('GET', KEYS[1]) == ARGV[1] then\n"
 		"local calls = redis.call('GET', KEYS[3]) or ''\n"
 		"local fence = string.match(calls, ARGV[4] .. ' (%d+)')\n"
@@ -196,7 +203,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"if string.sub(calls, 1, #ARGV[4]) ~= ARGV[4] or fence ~= redis.pcall('GET', KEYS[2]) then\n"
 		"return {2}\n"
 		"end\n"
-		"return {1, fence, left}\n"
+		"return {1, fence, replicate(KEYS[1])}\n"
 		"end\n"
 		"local problem\n"
 		"fence, problem = new_fence(KEYS[2], ARGV[3])\n"
@@ -999,8 +1006,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_RENEW] = {
 		"permit_renew",
-		"6b0a976ac8bc8866f0bf04149d3c1abc75d93402",
-		1272,
+		"5b0be810a3bda2b3c414dbed261432829fde274f",
+		1450,
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -1020,19 +1027,28 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local ends = redis.call('ZSCORE', holders, weight == 1 and token or token .. ':' .. weight)\n"
 		"return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token .. ':' .. weight + 1)\n"
 		"end\n"
+		"local function replicate(key)\n"
+		"local left = redis.call('PTTL', key)\n"
+		"if left >= 0 then\n"
+		"redis.call('PEXPIRE', key, math.max(left, 1))\n"
+		"end\n"
+		"return left\n"
+		"end\n"
 		"local text, now = clock()\n"
 		"local ms = math.floor(now / 1000)\n"
 		"local state = redis.call('GET', KEYS[1])\n"
 		"if state == ARGV[1] then\n"
 		"redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')\n"
-		"return {1, redis.call('PTTL', KEYS[1])}\n"
+		"return {1, replicate(KEYS[1])}\n"
 		"end\n"
 		"local ends = state and string.sub(state, 1, 7) == 'shared:' and redis.call('ZSCORE', KEYS[2], ARGV[1])\n"
 		"if not ends or tonumber(ends) < ms then\n"
 		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
 		"return {0}\n"
 		"end\n"
-		"redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')\n"
+		"if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then\n"
+		"replicate(KEYS[1])\n"
+		"end\n"
 		"for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do\n"
 		"redis.call('ZADD', KEYS[2], 'GT', ms + ARGV[2], permit)\n"
 		"end\n"
@@ -1041,8 +1057,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_TURN] = {
 		"permit_turn",
-		"e7c613259cc687b2a175dc5c7ea20caa68f07c96",
-		6623,
+		"adbc4e4ba2f9f3135589818197daca07d077b5cf",
+		6790,
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -1189,6 +1205,13 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
 		"return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))\n"
 		"end\n"
+		"local function replicate(key)\n"
+		"local left = redis.call('PTTL', key)\n"
+		"if left >= 0 then\n"
+		"redis.call('PEXPIRE', key, math.max(left, 1))\n"
+		"end\n"
+		"return left\n"
+		"end\n"
 		"local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)\n"
 		"local text, now = clock()\n"
 		"local ms = math.floor(now / 1000)\n"
@@ -1218,6 +1241,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local made = redis.call('GET', fence_key)\n"
 		"if ARGV[4] == 'exclusive' and (tonumber(made) or 0) > tonumber(ARGV[5]) then\n"
+		"replicate(lock)\n"
 		"return made\n"
 		"end\n"
 		"end\n"
@@ -1578,13 +1602,20 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RENEW] = {
 		"renew",
-		"60fc2b71484c4e208842e927bb7f0f1612d739bc",
-		323,
+		"4739765e3636900d668e1b7741d0a66df16a761b",
+		465,
+		"local function replicate(key)\n"
+		"local left = redis.call('PTTL', key)\n"
+		"if left >= 0 then\n"
+		"redis.call('PEXPIRE', key, math.max(left, 1))\n"
+		"end\n"
+		"return left\n"
+		"end\n"
 		"if redis.call('GET', KEYS[1]) == ARGV[1] then\n"
 		"if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then\n"
 		"return {1, ARGV[2]}\n"
 		"end\n"
-		"local left = redis.call('PTTL', KEYS[1])\n"
+		"local left = replicate(KEYS[1])\n"
 		"if left >= 0 then\n"
 		"return {1, left}\n"
 		"end\n"
