@@ -13,6 +13,7 @@ use InvalidArgumentException;
  *   prefix       put before every name, instead of redislock.prefix
  *   initial_ttl  the lease of a lock that comes without one
  *   max_wait     how long acquire(true) waits, in seconds
+ *   confirm_release  0: release() does not wait for the reply
  *
  * @internal
  */
@@ -25,7 +26,7 @@ final class Dsn
 		'valkey' => 'redis',
 		'valkeys' => 'rediss',
 	];
-	private const OPTIONS = ['prefix', 'initial_ttl', 'max_wait'];
+	private const OPTIONS = ['prefix', 'initial_ttl', 'max_wait', 'confirm_release'];
 
 	/**
 	 * @param list<string> $servers as RedisLock\Client takes them
@@ -80,6 +81,19 @@ final class Dsn
 	public function maxWait(): ?float
 	{
 		return $this->seconds('max_wait');
+	}
+
+	public function confirmRelease(): ?bool
+	{
+		$value = $this->options['confirm_release'] ?? null;
+		return match ($value) {
+			null => null,
+			'1', 'true' => true,
+			'0', 'false' => false,
+			default => throw new InvalidArgumentException(
+				sprintf('The option confirm_release of a lock\'s DSN is 0 or 1. Got "%s".', $value),
+			),
+		};
 	}
 
 	private function seconds(string $option): ?float

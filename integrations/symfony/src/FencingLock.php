@@ -16,16 +16,18 @@ use TypeError;
 final class FencingLock implements SharedLockInterface
 {
 	private readonly Lock $lock;
+	private readonly LockStore $store;
 
 	/** @internal use LockFactory */
 	public function __construct(
 		private readonly Key $key,
-		private readonly LockStore $store,
+		LockStore|MigratingLockStore $store,
 		private readonly ?float $ttl,
 		bool $autoRelease,
 		?LoggerInterface $logger,
 	) {
-		$store->prepare($key, $ttl ?: null);
+		$this->store = $store instanceof MigratingLockStore ? $store->store : $store;
+		$this->store->prepare($key, $ttl ?: null);
 		$this->lock = new Lock($key, $store, $ttl, $autoRelease);
 		if ($logger !== null) {
 			$this->lock->setLogger($logger);

@@ -13,7 +13,7 @@ use Symfony\Component\Lock\LockFactory as SymfonyLockFactory;
  */
 class LockFactory extends SymfonyLockFactory
 {
-	public function __construct(private readonly LockStore $lockStore)
+	public function __construct(private readonly LockStore|MigratingLockStore $lockStore)
 	{
 		parent::__construct($lockStore);
 	}

@@ -49,6 +49,7 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 	 * @param float|null $maxWait how long acquire(true) waits, in seconds, before it throws a LockConflictedException; null:
 	 *        for ever, as Symfony's own stores do. It ends in any case when Redis fails
 	 * @param bool $handOver whether a Key that holds a lock can be serialized, with its secret, for another process
+	 * @param bool $confirmRelease false saves a round trip, but the lock may still be held when release() returns
 	 * @throws InvalidTtlException if the lease is not possible
 	 */
 	public function __construct(
@@ -56,6 +57,7 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 		private readonly float $initialTtl = 300.0,
 		private readonly ?float $maxWait = null,
 		private readonly bool $handOver = true,
+		private readonly bool $confirmRelease = true,
 	) {
 		self::lease($initialTtl);
 		self::checkWait($maxWait);
@@ -86,6 +88,7 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 	public function putOffExpiration(Key $key, float $ttl): void
 	{
 		$lease = self::lease($ttl);
+		$ttl = $this->cap($key, $ttl);
 		$sent = Holding::now();
 		$key->reduceLifetime($ttl);
 		$holding = $this->holdings[$key] ?? null;
@@ -198,7 +201,7 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 			$holding->forget();
 			$key->removeState(self::class);
 		}
-		$ttl = $holding->lease ?? $this->initialTtl;
+		$ttl = $this->cap($key, $holding->lease ?? $this->initialTtl);
 		$began = Holding::now();
 		if ($wait === null) {
 			$key->reduceLifetime($ttl);
@@ -297,8 +300,7 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 
 	private function giveBack(Key $key, Holding $holding): void
 	{
-		// Lock::release() returns nothing, so nobody waits for an answer. A failure that shows at once is still an exception.
-		$released = $this->ask(static fn () => $holding->lock?->release($holding->missing));
+		$released = $this->ask(fn () => $holding->lock?->release($this->confirmRelease || $holding->missing));
 		if (!$released) {
 			$this->lost($key, $holding);
 			return;
@@ -331,7 +333,8 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 		return $this->holdings[$key] ??= new Holding();
 	}
 
-	private function longestWait(Key $key): float
+	/** @internal */
+	public function longestWait(Key $key): float
 	{
 		return $this->holding($key)->maxWait ?? $this->maxWait ?? INF;
 	}
@@ -357,14 +360,24 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 			// Then nothing can be locked. Whatever tries it gets an error that says so.
 			return $ttl;
 		}
-		if (!($ttl > 0.0) || $ttl > RedisLock::MAX_TTL) {
-			throw new InvalidTtlException(sprintf(
-				'A lock expects a TTL above 0 and up to %d seconds. Got %s.',
-				RedisLock::MAX_TTL,
-				var_export($ttl, true),
-			));
+		if (!($ttl > 0.0) || is_infinite($ttl)) {
+			throw new InvalidTtlException(sprintf('A lock expects a finite TTL above 0. Got %s.', var_export($ttl, true)));
 		}
-		return max($ttl, RedisLock::MIN_TTL);
+		return Ttl::lease($ttl);
+	}
+
+	/** The Key gets the capped time too, so that isExpired() and getRemainingLifetime() stay truthful. */
+	private function cap(Key $key, float $ttl): float
+	{
+		$lease = self::lease($ttl);
+		if ($lease < $ttl) {
+			$this->logger?->warning('Lock "{resource}" lasts {lease} s instead of {ttl} s, unless it is refreshed.', [
+				'resource' => (string) $key,
+				'lease' => $lease,
+				'ttl' => $ttl,
+			]);
+		}
+		return min($lease, $ttl);
 	}
 
 	private static function checkWait(?float $maxWait): void

@@ -25,6 +25,7 @@ use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Semaphore\PersistingStoreInterface;
 
 use function Symfony\Component\DependencyInjection\Loader\Configurator\abstract_arg;
+use function Symfony\Component\DependencyInjection\Loader\Configurator\inline_service;
 use function Symfony\Component\DependencyInjection\Loader\Configurator\service;
 use function Symfony\Component\DependencyInjection\Loader\Configurator\service_closure;
 
@@ -32,7 +33,7 @@ use function Symfony\Component\DependencyInjection\Loader\Configurator\service_c
  * Autowires RedisLock\Client, LockStore and LockFactory, teaches framework.lock the words "redislock" and "redislock://…",
  * framework.semaphore the first of them, and puts LockMiddleware on the message buses.
  */
-final class RedisLockSymfonyBundle extends AbstractBundle
+class RedisLockSymfonyBundle extends AbstractBundle
 {
 	protected string $extensionAlias = 'redislock';
 
@@ -57,6 +58,13 @@ final class RedisLockSymfonyBundle extends AbstractBundle
 		$children->booleanNode('hand_over')
 			->info('Whether the Key of a held lock can be serialized for another process')
 			->defaultTrue();
+		$children->booleanNode('confirm_release')
+			->info('false saves a round trip, but a lock may still be held when its release returns')
+			->defaultTrue();
+		$previous = $children->arrayNode('migrate_from')->addDefaultsIfNotSet()->children();
+		foreach (['lock', 'semaphore'] as $kind) {
+			$previous->scalarNode($kind)->info("During a rolling switch: the previous value of framework.$kind")->defaultNull();
+		}
 
 		$messenger = $children->arrayNode('messenger')->canBeDisabled()->addDefaultsIfNotSet()->children();
 		self::seconds($messenger, 'ttl', 'The lease of a message that does not say another', 30.0);
@@ -85,28 +93,31 @@ final class RedisLockSymfonyBundle extends AbstractBundle
 			));
 		$services->alias(MutexFactory::class, Client::class);
 		$services->set(LockStore::class)
-			->args([service_closure(Client::class), $config['initial_ttl'], $config['max_wait'], $config['hand_over']])
+			->args([service_closure(Client::class), $config['initial_ttl'], $config['max_wait'], $config['hand_over'], $config['confirm_release']])
 			->call('setLogger', [service('logger')->ignoreOnInvalid()])
 			->tag('monolog.logger', ['channel' => 'redislock']);
 		// What framework.lock can name.
 		$services->alias('redislock', LockStore::class);
 		$services->set(LockFactory::class)
-			->args([service(LockStore::class)])
+			->args([inline_service(LockStore::class)->factory([service(StoreFactory::class), 'createStore'])->args(['redislock'])])
 			->call('setLogger', [service('logger')->ignoreOnInvalid()])
 			->tag('monolog.logger', ['channel' => 'lock']);
 		$services->set(StoreFactory::class)
-			->args([service(LockStore::class), service('logger')->nullOnInvalid()])
+			->args([service(LockStore::class), service('logger')->nullOnInvalid(), $config['confirm_release'], $config['migrate_from']['lock']])
 			->tag('monolog.logger', ['channel' => 'redislock']);
 
 		if (class_exists(Command::class)) {
 			$services->set(ToolCommand::class)->args([$config['dsn'], $config['prefix']])->tag('console.command');
 		}
 		if (interface_exists(PersistingStoreInterface::class)) {
-			$services->set(SemaphoreStore::class)->args([service_closure(Client::class)]);
+			$services->set(SemaphoreStore::class)->args([service_closure(Client::class), 0.0, $config['confirm_release']]);
+			$services->set('redislock.semaphore_store', PersistingStoreInterface::class)
+				->factory([MigratingSemaphoreStore::class, 'wrap'])
+				->args([service(SemaphoreStore::class), $config['migrate_from']['semaphore']]);
 		}
 
 		if ($config['messenger']['enabled'] && interface_exists(MessageBusInterface::class)) {
-			$this->loadMessenger($config['messenger'], $container);
+			$this->loadMessenger($config['messenger'], $config['confirm_release'], $container);
 		}
 	}
 
@@ -118,7 +129,7 @@ final class RedisLockSymfonyBundle extends AbstractBundle
 	}
 
 	/** @param array<string, mixed> $config */
-	private function loadMessenger(array $config, ContainerConfigurator $container): void
+	private function loadMessenger(array $config, bool $confirmRelease, ContainerConfigurator $container): void
 	{
 		$services = $container->services();
 		$services->set(Requirements::class)->args([$config['ttl'], $config['wait'], $config['renew_for']]);
@@ -141,6 +152,7 @@ final class RedisLockSymfonyBundle extends AbstractBundle
 				service('messenger.senders_locator'),
 				$config['limit'],
 				service('logger')->nullOnInvalid(),
+				$confirmRelease,
 			])
 			->tag('monolog.logger', ['channel' => 'redislock']);
 	}

@@ -7,6 +7,7 @@ use Closure;
 use RedisLock\Client;
 use RedisLock\Mutex;
 use RedisLock\Testing\FakeClient;
+use Symfony\Component\Semaphore\Exception\InvalidArgumentException;
 use Symfony\Component\Semaphore\Exception\SemaphoreAcquiringException;
 use Symfony\Component\Semaphore\Exception\SemaphoreExpiredException;
 use Symfony\Component\Semaphore\Key;
@@ -15,19 +16,27 @@ use WeakMap;
 
 /**
  * A store of symfony/semaphore on ext-redislock: first come, first served. A lock of the same name has nothing to do with
- * it. A Key holds its permits in this process only.
+ * it.
+ *
+ * A Key carries its first token, so any serialized copy can refresh or release the permits. The copy has to attach, which
+ * gives the permits a new token. It publishes that token for the other copies as the token of an alias: a lock that is
+ * named after the first token.
  */
 final class SemaphoreStore implements PersistingStoreInterface
 {
-	/** @var WeakMap<Key, Mutex> */
+	/** @var WeakMap<Key, array{Mutex, int|false}> what acquired the permits, and in which process */
 	private WeakMap $semaphores;
 
 	/**
 	 * @param Client|FakeClient|Closure(): (Client|FakeClient) $client where the semaphores live. A closure is called for the first one
 	 * @param float $wait how many seconds acquire() waits for permits, in a queue
+	 * @param bool $confirmRelease false saves a round trip, but the permits may still be taken when release() returns
 	 */
-	public function __construct(private Client|FakeClient|Closure $client, private readonly float $wait = 0.0)
-	{
+	public function __construct(
+		private Client|FakeClient|Closure $client,
+		private readonly float $wait = 0.0,
+		private readonly bool $confirmRelease = true,
+	) {
 		$this->semaphores = new WeakMap();
 	}
 
@@ -36,26 +45,32 @@ final class SemaphoreStore implements PersistingStoreInterface
 		if ($this->renew($key, $ttlInSecond)) {
 			return;
 		}
-		$this->client = $this->client instanceof Closure ? ($this->client)() : $this->client;
-		$name = LockName::fit("$key:semaphore");
-		$semaphore = $this->client->semaphore($name, $key->getLimit(), $ttlInSecond, $key->getWeight(), false);
+		$key->removeState(self::class);
+		$semaphore = $this->semaphore($key, $ttlInSecond);
 		if ($semaphore->acquire($this->wait) === null) {
 			throw new SemaphoreAcquiringException($key, 'others have the permits');
 		}
-		$this->semaphores[$key] = $semaphore;
+		$this->semaphores[$key] = [$semaphore, getmypid()];
+		$key->setState(self::class, $semaphore->token());
 	}
 
 	public function delete(Key $key): void
 	{
-		// Semaphore::release() returns nothing, so nobody waits for an answer.
-		($this->semaphores[$key] ?? null)?->release(confirm: false);
+		if ($this->mayHold($key) && !$this->original($key)?->release($this->confirmRelease)) {
+			$this->attach($key, 30.0)?->release();
+			$this->client()->forceRelease(self::alias($key));
+		}
 		unset($this->semaphores[$key]);
+		$key->removeState(self::class);
 	}
 
 	public function exists(Key $key): bool
 	{
-		// A lease is never shortened, so this only asks.
-		return $this->renew($key, \RedisLock::MIN_TTL);
+		if (!$this->mayHold($key)) {
+			return false;
+		}
+		$tokens = array_column($this->client()->inspect(self::name($key))['holders'] ?? [], 'token');
+		return in_array($key->getState(self::class), $tokens, true) || in_array($this->currentToken($key), $tokens, true);
 	}
 
 	public function putOffExpiration(Key $key, float $ttlInSecond): void
@@ -67,6 +82,68 @@ final class SemaphoreStore implements PersistingStoreInterface
 
 	private function renew(Key $key, float $ttl): bool
 	{
-		return ($this->semaphores[$key] ?? null)?->renew($ttl) ?? false;
+		if (!($ttl >= 0.0)) {
+			throw new InvalidArgumentException("The TTL of a semaphore cannot be negative. Got $ttl.");
+		}
+		// First, because it explains a missing extension.
+		$client = $this->client();
+		if (Ttl::cap($ttl) < $ttl) {
+			$key->reduceLifetime(Ttl::cap($ttl));
+		}
+		if (!$this->mayHold($key)) {
+			return false;
+		}
+		if ($this->original($key)?->renew(Ttl::lease($ttl))) {
+			return true;
+		}
+		$token = $this->attach($key, $ttl)?->detach();
+		if ($token === null) {
+			return false;
+		}
+		$client->forceRelease(self::alias($key));
+		return $client->lock(self::alias($key), Ttl::lease($ttl), false)->acquire(0.0, $token) !== null;
+	}
+
+	/** A forked child owns nothing, although it has a copy of the Key. */
+	private function mayHold(Key $key): bool
+	{
+		return $key->hasState(self::class) && (!isset($this->semaphores[$key]) || $this->semaphores[$key][1] === getmypid());
+	}
+
+	private function original(Key $key): ?Mutex
+	{
+		return $this->semaphores[$key][0] ?? null;
+	}
+
+	private function attach(Key $key, float $ttl): ?Mutex
+	{
+		$semaphore = $this->semaphore($key, $ttl);
+		return $semaphore->attach($this->currentToken($key)) === null ? null : $semaphore;
+	}
+
+	private function currentToken(Key $key): string
+	{
+		return $this->client()->inspect(self::alias($key))['token'] ?? $key->getState(self::class);
+	}
+
+	private function semaphore(Key $key, float $ttl): Mutex
+	{
+		return $this->client()->semaphore(self::name($key), $key->getLimit(), Ttl::lease($ttl), $key->getWeight(), false);
+	}
+
+	private function client(): Client|FakeClient
+	{
+		return $this->client instanceof Closure ? $this->client = ($this->client)() : $this->client;
+	}
+
+	private static function name(Key $key): string
+	{
+		return LockName::fit("$key:semaphore");
+	}
+
+	/** Hashed, because names appear in logs and the token is a secret. */
+	private static function alias(Key $key): string
+	{
+		return 'semaphore-alias:' . hash('sha256', $key->getState(self::class));
 	}
 }

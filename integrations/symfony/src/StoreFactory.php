@@ -17,8 +17,15 @@ use Symfony\Component\Lock\Store\StoreFactory as SymfonyStoreFactory;
  */
 final class StoreFactory
 {
-	public function __construct(private readonly LockStore $default, private readonly ?LoggerInterface $logger = null)
-	{
+	private ?PersistingStoreInterface $previous = null;
+
+	/** @param object|string|null $migrateFrom what framework.lock named before the switch to redislock */
+	public function __construct(
+		private readonly LockStore $default,
+		private readonly ?LoggerInterface $logger = null,
+		private readonly bool $confirmRelease = true,
+		#[\SensitiveParameter] private readonly object|string|null $migrateFrom = null,
+	) {
 	}
 
 	/**
@@ -27,6 +34,19 @@ final class StoreFactory
 	 */
 	public function createStore(#[\SensitiveParameter] object|string $connection): PersistingStoreInterface
 	{
+		$store = $this->create($connection);
+		if (!$store instanceof LockStore || !$this->migrateFrom) {
+			return $store;
+		}
+		$this->previous ??= $this->create($this->migrateFrom);
+		if ($this->previous instanceof LockStore) {
+			throw new \InvalidArgumentException('redislock.migrate_from.lock must name the previous store, not redislock.');
+		}
+		return new MigratingLockStore($store, $this->previous);
+	}
+
+	private function create(#[\SensitiveParameter] object|string $connection): PersistingStoreInterface
+	{
 		if ($connection === 'redislock') {
 			return $this->default;
 		}
@@ -34,12 +54,13 @@ final class StoreFactory
 			return $connection;
 		}
 		if ($connection instanceof Client || $connection instanceof Closure) {
-			return $this->logged(new LockStore($connection));
+			return $this->logged(new LockStore($connection, confirmRelease: $this->confirmRelease));
 		}
 		if (is_string($connection) && Dsn::isOurs($connection)) {
 			$dsn = Dsn::parse($connection);
 			$client = static fn () => ClientFactory::create($connection);
-			return $this->logged(new LockStore($client, $dsn->initialTtl() ?? 300.0, $dsn->maxWait()));
+			$confirm = $dsn->confirmRelease() ?? $this->confirmRelease;
+			return $this->logged(new LockStore($client, $dsn->initialTtl() ?? 300.0, $dsn->maxWait(), confirmRelease: $confirm));
 		}
 		return SymfonyStoreFactory::createStore($connection);
 	}
@@ -47,7 +68,7 @@ final class StoreFactory
 	/** The factory that belongs to a store: the locks of ours have a fence. */
 	public static function createLockFactory(PersistingStoreInterface $store): SymfonyLockFactory
 	{
-		return $store instanceof LockStore ? new LockFactory($store) : new SymfonyLockFactory($store);
+		return $store instanceof LockStore || $store instanceof MigratingLockStore ? new LockFactory($store) : new SymfonyLockFactory($store);
 	}
 
 	private function logged(LockStore $store): LockStore

@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests;
 
+use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Client;
 use RedisLock\Symfony\LockFactory;
@@ -110,12 +111,9 @@ final class HandOverTest extends TestCase
 	}
 
 	/** As Messenger does it with its Symfony serializer. */
+	#[Group('since-symfony-7')]
 	public function testAsJson(): void
 	{
-		if (!class_exists(LockKeyNormalizer::class)) {
-			$this->assertTrue(true, 'Symfony before 7.4 has no normalizer for keys');
-			return;
-		}
 		$lock = $this->factory()->createLock($this->name(), 300.0, false);
 		$lock->acquire();
 		$serializer = new Serializer([new LockKeyNormalizer()], [new JsonEncoder()]);

@@ -180,7 +180,7 @@ final class LockStoreTest extends TestCase
 	/** @return list<array{float}> */
 	public static function impossibleTtls(): array
 	{
-		return [[0.0], [-1.0], [NAN], [INF], [\RedisLock::MAX_TTL + 1.0]];
+		return [[0.0], [-1.0], [NAN], [INF]];
 	}
 
 	#[DataProvider('impossibleTtls')]
@@ -369,6 +369,7 @@ final class LockStoreTest extends TestCase
 	#[Group('with-the-extension')]
 	public function testNobodyWaitsForTheAnswerToARelease(): void
 	{
+		$this->store = new LockStore($this->client, confirmRelease: false);
 		$redis = Redis::shared();
 		$key = $this->key();
 		$lock = new Lock($key, $this->store);

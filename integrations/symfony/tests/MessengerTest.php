@@ -3,8 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests;
 
-use Composer\InstalledVersions;
 use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
@@ -19,10 +19,8 @@ use RedisLock\Symfony\Tests\App\Message\ShortJob;
 use RedisLock\Symfony\Tests\App\Message\SyncJob;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Redis;
-use Symfony\Component\HttpKernel\Kernel;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
-use Symfony\Component\Messenger\Transport\Receiver\KeepaliveReceiverInterface;
 
 /** Messages under a lock, with real workers. */
 final class MessengerTest extends TestCase
@@ -94,12 +92,9 @@ final class MessengerTest extends TestCase
 	}
 
 	/** What goes with a message through the queue goes through it as JSON, too. */
+	#[Group('matching-messenger')]
 	public function testSymfonysSerializer(): void
 	{
-		if (Kernel::MAJOR_VERSION >= 8 && version_compare((string) InstalledVersions::getVersion('symfony/messenger'), '8.0', '<')) {
-			$this->assertTrue(true, 'the framework of Symfony 8 has this serializer only with Messenger 8');
-			return;
-		}
 		$app = $this->app(['serializer' => 'messenger.transport.symfony_serializer']);
 		$lock = $this->hold($app);
 		$app->dispatch(new PlainJob('a', 'stamp'), [new LockStamp('job:a', 30.0, 0.0, true)]);
@@ -380,22 +375,19 @@ final class MessengerTest extends TestCase
 		$this->assertSame(0, $app->queued());
 	}
 
-	/**
-	 * The handler's work is done, and the fence has decided what it was worth. It is not done a second time. That somebody
-	 * has taken the lock away is not in the log but in the metrics, because nobody waits for the answer to the release.
-	 */
+	/** The handler's work is done, and the fence has decided what it was worth. It is not done a second time. */
 	public function testALostLockIsReported(): void
 	{
 		$app = $this->app();
 		$app->dispatch(new Job('a', 'A', 'lose'));
 		$app->dispatch(new PlainJob('b', 'B', 'outlive'), [new LockStamp('job:b', 1.0, renewFor: 0.0)]);
 		$app->worker();
-		$app->waitForLog('was lost before the handler was done', 1);
+		$app->waitForLog('was lost before the handler was done', 2);
 		$app->waitForEmptyQueue();
 		$this->assertSame(['begin', 'end', 'commit: free'], $app->record('A'));
 		$this->assertSame(['begin', 'end'], $app->record('B'));
 		$this->assertSame(0, $app->queued('failed'));
-		$this->assertSame(['WARNING'], array_column($app->log('was lost before'), 'level_name'));
+		$this->assertSame(['WARNING', 'WARNING'], array_column($app->log('was lost before'), 'level_name'));
 	}
 
 	/** A lease of seconds is enough, however long the handler runs. */
@@ -433,12 +425,9 @@ final class MessengerTest extends TestCase
 	}
 
 	/** The worker tells the transport by an alarm that the message is still being handled, so no other one gets it. */
+	#[Group('since-symfony-7')]
 	public function testKeepalive(): void
 	{
-		if (!interface_exists(KeepaliveReceiverInterface::class)) {
-			$this->assertTrue(true, 'Symfony before 7.2 has no --keepalive');
-			return;
-		}
 		$app = $this->app(['transport' => 'redeliver_timeout=3&check_delayed_interval=50&get_notify_timeout=50&']);
 		$file = $app->pipe() . '.go';
 		$app->dispatch(new ShortJob('a', 'A', "spin $file"));
@@ -563,12 +552,9 @@ final class MessengerTest extends TestCase
 	}
 
 	/** Symfony's own deduplication, with keys that go through the queue. A message that is sent back stays deduplicated. */
+	#[Group('since-symfony-7')]
 	public function testSymfonysDeduplication(): void
 	{
-		if (!class_exists(DeduplicateStamp::class)) {
-			$this->assertTrue(true, 'Symfony before 7.3 has no deduplication');
-			return;
-		}
 		$app = $this->app();
 		$lock = $this->hold($app);
 		$app->dispatch(new Job('a', 'A'), [new DeduplicateStamp('only-one')]);

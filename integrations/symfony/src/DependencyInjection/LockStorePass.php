@@ -4,7 +4,6 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Client;
-use RedisLock\Symfony\SemaphoreStore;
 use RedisLock\Symfony\StoreFactory;
 use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
@@ -41,9 +40,15 @@ final class LockStorePass implements CompilerPassInterface
 			}
 		}
 		foreach ($container->getDefinitions() as $id => $definition) {
-			// @phpstan-ignore class.notFound (symfony/semaphore may be missing)
 			if ($definition->getFactory() === [SemaphoreStoreFactory::class, 'createStore'] && (string) $definition->getArgument(0) === 'redislock') {
-				$container->setAlias($id, SemaphoreStore::class);
+				$container->setAlias($id, 'redislock.semaphore_store');
+			}
+		}
+		// As in framework.lock, the previous store can be the name of a service.
+		foreach ([StoreFactory::class => 3, 'redislock.semaphore_store' => 1] as $id => $index) {
+			$previous = $container->hasDefinition($id) ? $container->getDefinition($id)->getArgument($index) : null;
+			if (is_string($previous) && $container->has($previous)) {
+				$container->getDefinition($id)->replaceArgument($index, new Reference($previous));
 			}
 		}
 		if ($container->hasDefinition('lock.factory.abstract')) {

@@ -44,13 +44,14 @@ final class LockMiddleware implements MiddlewareInterface
 	private array $handling = [];
 
 	/**
-	 * @param Closure(): MutexFactory $client where the locks live. Called only for a message that needs a lock
+	 * @param MutexFactory|Closure(): MutexFactory $client where the locks live. A closure is called only for a message that needs a lock
 	 * @param ContainerInterface $senders the transports, by name
 	 * @param SendersLocatorInterface $sendersOfMessage says whether a message is sent instead of handled
 	 * @param int|null $limit how often a message is sent back at most; then it fails for good. null: without a limit
+	 * @param bool $confirmRelease false saves a round trip, but the next message may find the lock still held
 	 */
 	public function __construct(
-		private readonly Closure $client,
+		private readonly MutexFactory|Closure $client,
 		private readonly Requirements $requirements,
 		private readonly KeptLocks $keptLocks,
 		private readonly Backoff $backoff,
@@ -58,6 +59,7 @@ final class LockMiddleware implements MiddlewareInterface
 		private readonly SendersLocatorInterface $sendersOfMessage,
 		private readonly ?int $limit = null,
 		private readonly ?LoggerInterface $logger = null,
+		private readonly bool $confirmRelease = true,
 	) {
 	}
 
@@ -127,7 +129,7 @@ final class LockMiddleware implements MiddlewareInterface
 
 	private function acquire(Requirement $required, Envelope $envelope): ?HeldLock
 	{
-		$client = ($this->client)();
+		$client = $this->client instanceof Closure ? ($this->client)() : $this->client;
 		$name = LockName::fit($required->name);
 		// redislock/polyfill cannot renew a lease. It would make it that long, and a killed worker would keep the others out.
 		$mutex = $client->lock($name, $required->ttl, renewFor: extension_loaded('redislock') ? $required->renewFor : 0.0);
@@ -170,8 +172,7 @@ final class LockMiddleware implements MiddlewareInterface
 			return;
 		}
 		try {
-			// The lease says whether the handler was in time. Waiting for the answer would cost each message a round trip.
-			$released = $held->mutex->release(confirm: false);
+			$released = $held->mutex->release($this->confirmRelease);
 		} catch (Throwable $failure) {
 			// The handler's fate is decided. The lease ends the lock.
 			$this->logger?->warning(

@@ -60,6 +60,11 @@ final class App
 		$this->wired->bus->dispatch($message, $stamps);
 	}
 
+	public function service(string $id): object
+	{
+		return $this->kernel->getContainer()->get($id);
+	}
+
 	public function worker(string ...$arguments): Worker
 	{
 		return $this->workers[] = new Worker($this->command('messenger:consume', 'async', '--sleep=0.02', '-vv', ...$arguments), $this->folder);

@@ -35,6 +35,17 @@ final class Redis
 		return new Client('unix://' . $this->folder . '/redis.sock', 'test:', timeout: $timeout, retryFor: $retryFor);
 	}
 
+	/** The same server, as Symfony's own stores and caches name it. */
+	public function symfonyDsn(): string
+	{
+		return "redis://$this->folder/redis.sock";
+	}
+
+	public function predis(): \Predis\Client
+	{
+		return new \Predis\Client(['scheme' => 'unix', 'path' => "$this->folder/redis.sock"]);
+	}
+
 	public function start(): void
 	{
 		$log = ['file', $this->folder . '/log', 'a'];

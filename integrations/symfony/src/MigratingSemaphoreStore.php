@@ -1,0 +1,76 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony;
+
+use Symfony\Component\Semaphore\Key;
+use Symfony\Component\Semaphore\PersistingStoreInterface;
+use Symfony\Component\Semaphore\Store\StoreFactory as SymfonyStoreFactory;
+use Throwable;
+
+/** Takes permits in the previous store and in redislock, so a limit holds during a rolling deployment. */
+final class MigratingSemaphoreStore implements PersistingStoreInterface
+{
+	public function __construct(
+		private readonly SemaphoreStore $store,
+		private readonly PersistingStoreInterface $previous,
+	) {
+	}
+
+	/** @internal The setting may come from an environment variable that is empty. */
+	public static function wrap(
+		SemaphoreStore $store,
+		#[\SensitiveParameter] object|string|null $previous,
+	): PersistingStoreInterface {
+		return $previous ? new self($store, SymfonyStoreFactory::createStore($previous)) : $store;
+	}
+
+	public function save(Key $key, float $ttlInSecond): void
+	{
+		$this->previous->save($key, $ttlInSecond);
+		try {
+			$this->store->save($key, $ttlInSecond);
+		} catch (Throwable $problem) {
+			if (!$key->hasState(SemaphoreStore::class)) {
+				$this->previous->delete($key);
+			}
+			throw $problem;
+		}
+		$key->setState(self::class, true);
+	}
+
+	public function putOffExpiration(Key $key, float $ttlInSecond): void
+	{
+		foreach ($this->storesOf($key) as $store) {
+			$store->putOffExpiration($key, $ttlInSecond);
+		}
+	}
+
+	public function exists(Key $key): bool
+	{
+		foreach ($this->storesOf($key) as $store) {
+			if (!$store->exists($key)) {
+				return false;
+			}
+		}
+		return true;
+	}
+
+	public function delete(Key $key): void
+	{
+		try {
+			$this->store->delete($key);
+		} finally {
+			$this->previous->delete($key);
+		}
+	}
+
+	/** @return list<PersistingStoreInterface> the stores of the worker that acquired this Key */
+	private function storesOf(Key $key): array
+	{
+		if ($key->hasState(self::class)) {
+			return [$this->store, $this->previous];
+		}
+		return [$key->hasState(SemaphoreStore::class) ? $this->store : $this->previous];
+	}
+}

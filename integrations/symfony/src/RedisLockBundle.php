@@ -1,0 +1,9 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony;
+
+/** @deprecated Use RedisLockSymfonyBundle, which Symfony Flex registers automatically. */
+final class RedisLockBundle extends RedisLockSymfonyBundle
+{
+}
