@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony;
 
+use Composer\InstalledVersions;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
 use Symfony\Component\Console\Input\InputArgument;
@@ -36,7 +37,7 @@ final class ToolCommand extends Command
 	{
 		$program = self::program();
 		if ($program === null) {
-			$output->writeln('<error>The command-line tool "redislock" is not in the PATH: see "The command-line tool" in docs/operations.md of redislock</error>');
+			$output->writeln('<error>The command-line tool "redislock" is missing: composer require redislock/cli</error>');
 			return self::INVALID;
 		}
 		$dsn = in_array($this->dsn, [null, '', []], true) ? null : Dsn::parse(implode(',', (array) $this->dsn));
@@ -56,8 +57,9 @@ final class ToolCommand extends Command
 
 	private static function program(): ?string
 	{
-		// In a clone of redislock it is beside the packages, and in an application in vendor/bin.
-		foreach ([dirname(__DIR__, 3) . '/bin', ...explode(PATH_SEPARATOR, (string) getenv('PATH'))] as $folder) {
+		$package = InstalledVersions::isInstalled('redislock/cli') ? [InstalledVersions::getInstallPath('redislock/cli') . '/bin'] : [];
+		// In a clone of redislock it is beside the packages.
+		foreach ([...$package, dirname(__DIR__, 3) . '/bin', ...explode(PATH_SEPARATOR, (string) getenv('PATH'))] as $folder) {
 			if (is_file("$folder/redislock")) {
 				return "$folder/redislock";
 			}

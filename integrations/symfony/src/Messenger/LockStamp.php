@@ -17,4 +17,14 @@ final class LockStamp implements StampInterface
 		public readonly ?float $renewFor = null,
 	) {
 	}
+
+	/** @param array<string, mixed> $data a stamp that an earlier release queued has no renewFor */
+	public function __unserialize(array $data): void
+	{
+		$this->name = $data['name'];
+		$this->ttl = $data['ttl'];
+		$this->wait = $data['wait'];
+		$this->keepForRetry = $data['keepForRetry'];
+		$this->renewFor = $data['renewFor'] ?? null;
+	}
 }
