@@ -69,7 +69,7 @@ final class PostgreSql extends Dialect
 			ON CONFLICT (resource) DO UPDATE
 			SET fence = GREATEST(guard.fence, EXCLUDED.fence), checks = guard.checks + 1
 			RETURNING guard.fence, guard.checks
-			SQL, self::oneRoundTrip());
+			SQL);
 		return new Seen((int) $largest, (int) $checks === 1);
 	}
 
@@ -78,18 +78,6 @@ final class PostgreSql extends Dialect
 		// FOR SHARE, because it sees the newest row. A plain SELECT at REPEATABLE READ could miss a clean-up that has
 		// deleted the row of our resource after the transaction began; with it that is a serialization failure.
 		$sql = "SELECT fence FROM $this->table WHERE resource = {$this->bytes('')} FOR SHARE";
-		return Sql::rows($pdo, $sql, self::oneRoundTrip());
-	}
-
-	/**
-	 * Prepared statements of the server cost two more round trips, and do not work behind every connection pooler.
-	 *
-	 * @return array<int, mixed>
-	 */
-	private static function oneRoundTrip(): array
-	{
-		// The old name is deprecated since PHP 8.5.
-		$name = PHP_VERSION_ID >= 80400 ? 'Pdo\Pgsql::ATTR_DISABLE_PREPARES' : 'PDO::PGSQL_ATTR_DISABLE_PREPARES';
-		return [constant($name) => true];
+		return Sql::rows($pdo, $sql);
 	}
 }

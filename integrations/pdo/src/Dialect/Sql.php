@@ -26,12 +26,11 @@ final class Sql
 	/**
 	 * Runs a query, and takes all of its result.
 	 *
-	 * @param array<int, mixed> $options for PDO::prepare()
 	 * @return list<list<string|int|null>>
 	 */
-	public static function rows(PDO $pdo, string $sql, array $options = []): array
+	public static function rows(PDO $pdo, string $sql): array
 	{
-		$statement = $pdo->prepare($sql, $options);
+		$statement = $pdo->prepare($sql, $pdo->getAttribute(PDO::ATTR_DRIVER_NAME) === 'pgsql' ? self::oneRoundTrip() : []);
 		if (!$statement instanceof PDOStatement) {
 			throw self::error($pdo->errorInfo());
 		}
@@ -42,6 +41,18 @@ final class Sql
 		// On SQLite an unfinished statement would keep the transaction from being committed.
 		$statement->closeCursor();
 		return $rows;
+	}
+
+	/**
+	 * Prepared statements of the server cost two more round trips, and do not work behind every connection pooler.
+	 *
+	 * @return array<int, mixed>
+	 */
+	private static function oneRoundTrip(): array
+	{
+		// The old name is deprecated since PHP 8.5.
+		$name = PHP_VERSION_ID >= 80400 ? 'Pdo\Pgsql::ATTR_DISABLE_PREPARES' : 'PDO::PGSQL_ATTR_DISABLE_PREPARES';
+		return [constant($name) => true];
 	}
 
 	/** @param array{0: ?string, 1?: mixed, 2?: mixed} $info */
