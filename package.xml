@@ -255,6 +255,12 @@ The first version. See CHANGELOG.md.
   <file name="tests/php/autorelease/server_gone.phpt" role="test"/>
   <file name="tests/php/autorelease/server_pauses.phpt" role="test"/>
   <file name="tests/php/autorelease/unset.phpt" role="test"/>
+  <file name="tests/php/checkpoints/class_loading.phpt" role="test"/>
+  <file name="tests/php/checkpoints/clean_up.phpt" role="test"/>
+  <file name="tests/php/checkpoints/fibers.phpt" role="test"/>
+  <file name="tests/php/checkpoints/grace.phpt" role="test"/>
+  <file name="tests/php/checkpoints/kinds.phpt" role="test"/>
+  <file name="tests/php/checkpoints/lost.inc" role="test"/>
   <file name="tests/php/client/connections.phpt" role="test"/>
   <file name="tests/php/client/dsn.phpt" role="test"/>
   <file name="tests/php/client/dsn_invalid.phpt" role="test"/>

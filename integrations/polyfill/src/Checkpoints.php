@@ -43,6 +43,7 @@ trait Checkpoints
 		}
 	}
 
+	/** @phpstan-pure */
 	public function wasInterrupted(): bool
 	{
 		return false;

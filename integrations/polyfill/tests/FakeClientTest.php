@@ -130,6 +130,54 @@ final class FakeClientTest extends TestCase
 		$this->assertNull($client->lock('b')->acquire());
 	}
 
+	#[DataProvider('kinds')]
+	public function testALostSelfRenewingLockIsNoticed(string $kind): void
+	{
+		$client = $this->client($kind);
+		$locks = [$client->lock('a', 1.5, renewFor: 60.0), $client->semaphore('a', 2, 1.5, renewFor: 60.0), $client->locks(['a', 'b'], 1.5, 60.0)];
+		foreach ($locks as $lock) {
+			$lost = $this->assertThrows(LostException::class, fn () => $lock->synchronized(function () use ($client, $lock): void {
+				$lock->checkpoint();
+				$client->forceRelease('a');
+				$this->pass($this->isReal ? 1.5 : 0.5);
+				$lock->checkpoint();
+			}, 5.0, INF));
+			$this->assertSame('Lock "a": it is not ours any more', $lost->getMessage());
+			$this->assertSame([false, false], [$lock->isHeld(), $lock->wasInterrupted()]);
+		}
+	}
+
+	public function testOnlyALongOutageEndsASelfRenewingLock(): void
+	{
+		$client = $this->client('fake');
+		$lock = $client->lock('a', 10.0, renewFor: 3600.0);
+		$lock->acquire();
+		foreach ([4 => true, 10 => false] as $seconds => $survives) {
+			$client->advance(100.0);
+			$client->failure = new ConnectionException('down');
+			$client->advance($seconds);
+			$client->failure = null;
+			$this->assertSame([$survives, $survives], [$lock->isHeld(), $client->inspect('a')['held']]);
+		}
+	}
+
+	#[DataProvider('kinds')]
+	public function testASetTakesAllOrNone(string $kind): void
+	{
+		$client = $this->client($kind);
+		[$set, $other] = [$client->locks(['b', '7', 'a']), $client->lock('b')];
+		$other->acquire();
+		$this->assertThrows(NotAcquiredException::class, fn () => $set->synchronized(fn () => null, 0.01));
+		$this->assertFalse($client->inspect('a')['held']);
+		$other->release();
+		$this->assertSame([7, 'a', 'b'], array_keys($set->acquire()));
+		$this->assertThrows(RedisLockError::class, $set->acquire(...));
+		$this->assertSame([null, true, true, false], [$set->guard(fn () => $other->acquire()), $set->renew(), $set->release(), $set->isHeld()]);
+		$lost = $this->assertThrows(LostException::class, fn () => $set->synchronized(fn () => $client->forceRelease('a')));
+		$this->assertSame([true, false], [$lost->result, $client->inspect('b')['held']]);
+		$this->assertThrows(ValueError::class, fn () => $client->locks(['a', 'a']));
+	}
+
 	/** Somebody else's lease ends while we wait, or does not. */
 	#[DataProvider('kinds')]
 	public function testWaiting(string $kind): void

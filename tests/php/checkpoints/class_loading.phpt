@@ -1,0 +1,34 @@
+--TEST--
+A job is not interrupted while PHP loads or links a class, where an exception is a fatal error
+--EXTENSIONS--
+redislock
+--SKIPIF--
+<?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--FILE--
+<?php
+
+use RedisLock\LostException;
+
+require __DIR__ . '/lost.inc';
+
+spl_autoload_register(function (string $class) {
+	$class === 'Document' || lose_job($GLOBALS['lock']);
+	eval($class === 'Document' ? 'class Document {}' : "class $class extends Document {}");
+});
+// A missing tentative return type is a deprecation, which PHP reports while it links the class.
+set_error_handler(fn () => lose_job($GLOBALS['lock']), E_DEPRECATED);
+$cases = [
+	'Letter' => 'new Letter();',
+	'Invoices' => 'interface Finder { function find(): Document; }
+		class Invoices implements Finder { function find(): Invoice {} }',
+	'LinkedLate' => 'class LinkedLate implements Countable { function count() {} }',
+	'LinkedEarly' => 'class LinkedEarly extends ArrayObject { function count() {} }',
+];
+foreach ($cases as $class => $code) {
+	$lock = hold();
+	throws(LostException::class, fn () => $lock->guard(fn () => [eval($code), idle(15000)]), $class, 'not ours');
+	same(true, class_exists($class, false), "$class was loaded first");
+}
+done();
+--EXPECT--
+8 checks passed
