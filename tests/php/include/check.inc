@@ -72,14 +72,14 @@ function server_error(string $code, callable $call, string $what): ?Throwable
  * Waits until $condition returns something that is not false or null, and returns that. For what happens in another
  * process or by the passing of time; a test that never gets there fails here instead of hanging.
  */
-function wait_until(callable $condition, string $what, float $seconds = 30.0): mixed
+function wait_until(callable $condition, string $what, float $seconds = 30.0, float $every = 0.001): mixed
 {
 	$end = hrtime(true) + (int) ($seconds * 1e9);
 	while (($value = $condition()) === false || $value === null) {
 		if (hrtime(true) > $end) {
 			throw new RuntimeException("waited $seconds s in vain until $what");
 		}
-		usleep(1000);
+		usleep((int) ($every * 1e6));
 	}
 	return $value;
 }

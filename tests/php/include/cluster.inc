@@ -181,7 +181,7 @@ final class Cluster
 	/** Waits until another node has the key than this one, which was killed or stopped. Returns the new master. */
 	public function waitReplaced(RedisServer $master, string $key): RedisServer
 	{
-		wait_until(fn () => $this->owner($key) !== $master, 'a replica has taken over');
+		wait_until(fn () => $this->owner($key) !== $master, 'a replica has taken over', every: 0.01);
 		$this->settle();
 		return $this->owner($key);
 	}
@@ -211,7 +211,7 @@ final class Cluster
 				}
 			}
 			return !str_contains(json_encode($views), 'fail');
-		}, 'the cluster has settled');
+		}, 'the cluster has settled', every: 0.03);
 	}
 
 	/** A master, whichever: replicas hear later of a slot that has moved. */
@@ -258,7 +258,7 @@ final class Cluster
 			}
 			$ranges = preg_grep('/^\d/', array_slice($fields, 8));
 			$view[$i] = [
-				str_replace('myself,', '', $fields[2]),
+				str_replace(['myself,', ',nofailover'], '', $fields[2]),
 				array_map(fn (string $range) => [(int) $range, (int) (explode('-', $range)[1] ?? $range)], array_values($ranges)),
 			];
 		}

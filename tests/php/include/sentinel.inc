@@ -18,18 +18,26 @@ final class Watched
 	/** @var list<RedisServer> one of them is the master, at first the first */
 	public readonly array $servers;
 	/** @var list<RedisServer> */
-	public readonly array $sentinels;
+	public array $sentinels;
 
 	/**
 	 * @param array<string, string|list<string>> $options of the servers, as in redis.conf
 	 * @param array<string, string|list<string>> $sentinelOptions of the sentinels
+	 * @param int $downAfter milliseconds of silence after which they replace the master
 	 */
-	public function __construct(array $options = [], array $sentinelOptions = [])
+	public function __construct(array $options = [], array $sentinelOptions = [], private int $downAfter = 500)
 	{
 		$options += ['repl-diskless-sync-delay' => '0'];
 		$master = RedisServer::start($options, tcp: true);
 		$options['replicaof'] = ['127.0.0.1', (string) $master->port];
 		$this->servers = [$master, RedisServer::start($options, tcp: true), RedisServer::start($options, tcp: true)];
+		$this->startSentinels($master, $sentinelOptions);
+		$this->settle();
+	}
+
+	/** Three new sentinels, in the place of those there were. */
+	public function startSentinels(RedisServer $master, array $sentinelOptions = []): void
+	{
 		$sentinels = [];
 		for ($i = 0; $i < 3; $i++) {
 			$sentinels[] = $sentinel = RedisServer::start($sentinelOptions, tcp: true, sentinel: true);
@@ -38,10 +46,9 @@ final class Watched
 			// of the new master, or they undo it; a replica that was silent for five ping-periods is not chosen.
 			$redis->must('SENTINEL', 'DEBUG', 'publish-period', 500, 'info-period', 100, 'ping-period', 400, 'ask-period', 100);
 			$redis->must('SENTINEL', 'MONITOR', self::NAME, '127.0.0.1', $master->port, 2);
-			$redis->must('SENTINEL', 'SET', self::NAME, 'down-after-milliseconds', 500, 'failover-timeout', 2000);
+			$redis->must('SENTINEL', 'SET', self::NAME, 'down-after-milliseconds', $this->downAfter, 'failover-timeout', 2000);
 		}
 		$this->sentinels = $sentinels;
-		$this->settle();
 	}
 
 	/**
@@ -120,7 +127,7 @@ final class Watched
 				}
 			}
 			return true;
-		}, 'the sentinels have settled');
+		}, 'the sentinels have settled', every: 0.03);
 	}
 
 	/** @param list<RedisServer> $servers @return list<RedisServer> */

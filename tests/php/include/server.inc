@@ -33,7 +33,7 @@ final class RedisServer
 
 	public readonly string $dir;
 	public readonly string $socket;
-	public readonly ?int $port;
+	public ?int $port;
 	public int $pid = 0;
 
 	/** @var resource */
@@ -141,6 +141,18 @@ final class RedisServer
 	{
 		$this->kill();
 		$this->boot();
+	}
+
+	/** Listens on another TCP port from now on, and drops its clients. It keeps its data; a restart undoes the move. */
+	public function changePort(): void
+	{
+		$redis = $this->connect();
+		$old = $this->port;
+		wait_until(fn () => $redis->command('CONFIG', 'SET', 'port', $this->port = free_port()) === 'OK', 'a new port');
+		if (isset($this->options['cluster-enabled'])) {
+			$redis->must('CONFIG', 'SET', 'cluster-announce-port', $this->port);
+		}
+		$redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'LADDR', "127.0.0.1:$old");
 	}
 
 	/** Sends a signal by name, as STOP or CONT. */
