@@ -12,7 +12,7 @@ require __DIR__ . '/permits.inc';
 
 const ROUNDS = 300;
 final class Enough extends Exception {}
-$locks = client()->locks(['a', 'b'], 600.0);
+$locks = client(timeout: 30.0)->locks(['a', 'b'], 600.0);
 $other = new Worker(<<<'PHP'
 	while (hear() === 'signal') {
 		for ($at = hrtime(true) + random_int(0, 300_000); hrtime(true) < $at;);
@@ -20,7 +20,9 @@ $other = new Worker(<<<'PHP'
 	}
 	PHP, getmypid());
 pcntl_async_signals(true);
-pcntl_signal(SIGUSR1, fn () => throw new Enough());
+// In odd rounds a second signal throws, which arrives while PHP handles the first.
+pcntl_signal(SIGUSR1, fn () => $GLOBALS['i'] % 2 ? posix_kill(getmypid(), SIGUSR2) : throw new Enough());
+pcntl_signal(SIGUSR2, fn () => throw new Enough());
 $exceptions = 0;
 for ($i = 0; $i < ROUNDS; $i++) {
 	$got = false;
@@ -28,8 +30,7 @@ for ($i = 0; $i < ROUNDS; $i++) {
 		$other->tell('signal');
 		for (;;) {
 			$got = false;
-			$locks->acquire();
-			$got = true;
+			$got = $locks->acquire();
 			$locks->release();
 		}
 	} catch (Enough) {
