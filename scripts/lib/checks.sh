@@ -76,7 +76,7 @@ every_php_file_parses() {
 
 # Each row of the tables of faults in docs/internals/faults.md names the tests that prove it, and each of them is there.
 rows_name_tests() {
-	local row names name header=
+	local row names= name header=
 	while IFS= read -r row; do
 		case $row in
 			*'| proved by, in `tests/php/` |') header=yes; continue ;;
@@ -91,6 +91,7 @@ rows_name_tests() {
 			compgen -G "$root/tests/php/$name.phpt" >/dev/null || echo "tests/php/$name.phpt is not there: $row"
 		done
 	done <"$root/docs/internals/faults.md"
+	[ -n "$names" ] || echo "found no table of faults"
 }
 
 # A link to a heading that was renamed opens the page at its top, and nobody notices.

@@ -75,7 +75,7 @@ static void the_hash_slots_of_this_test_are_those_of_redis(void **state)
 	assert_int_equal(hash_slot(rl_slice_text("foo")), 12182);
 	assert_int_equal(hash_slot(rl_slice_text("{foo}.bar")), 12182);
 	assert_int_equal(hash_slot(rl_slice_text("x{foo}{bar}")), 12182);
-	assert_int_equal(hash_slot(rl_slice_text("{}foo")), hash_slot(rl_slice_text("{}foo")));
+	assert_int_equal(hash_slot(rl_slice_text("{}foo")), 9500);
 	assert_int_not_equal(hash_slot(rl_slice_text("{}foo")), hash_slot(rl_slice_text("foo")));
 }
 

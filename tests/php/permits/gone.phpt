@@ -37,7 +37,7 @@ foreach (['1/2' => '1/2', 'read' => 'write', 'write' => 'read'] as $wants => $ne
 		if ($signal === 'STOP') {
 			$dead->signal('CONT');
 			same(false, $dead->ask('leave'), "$wants: who was stopped is told that it is over");
-			same($next === 'write' ? null : true, $next === 'write' ? $client->lock('job')->acquireRead() : true, 'and takes nothing from others');
+			same(null, $next === 'write' ? $client->lock('job')->acquireRead() : $client->lock('job')->acquire(), 'and takes nothing from others');
 		}
 		same(true, $worker->ask('leave'), 'the next one still has it');
 		array_map(fn ($one) => $one->release(), $holds);

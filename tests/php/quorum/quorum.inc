@@ -142,7 +142,8 @@ final class Quorum
 	/** What nobody waits for gets there a moment later. */
 	public function waitHeld(int $count, string $name, ?array $which = null, ?string $token = null): void
 	{
-		wait_until(fn () => $this->held($name, $which, $token) === $count, "$count nodes hold $name");
+		// Shorter than the leases of the tests, or an expiry would pass for a release.
+		wait_until(fn () => $this->held($name, $which, $token) === $count, "$count nodes hold $name", $count === 0 ? 15.0 : 30.0);
 	}
 
 	/**

@@ -12,9 +12,9 @@ same(0, tool(['run', 'job', 'true'])['status'], 'the command ends with 0');
 same(3, tool(['run', 'job', '--', 'sh', '-c', 'exit 3'])['status'], 'with 3');
 same(128 + 15, tool(['run', 'job', '--', 'sh', '-c', 'kill -TERM $$'])['status'], 'by a signal');
 same(false, client()->inspect('job')['held'], 'the lock was given back');
-$ran = tool(['run', 'job', 'no-such-program']);
+$ran = tool(['run', 'never', 'no-such-program']);
 same([69, false, null], [$ran['status'], str_contains($ran['err'], 'fence'), client()->inspect('never')['fence']], 'there is no such program');
-same(null, tool(['run', 'untouched', '/']) && client()->inspect('untouched')['fence'] ? 1 : null, '... known before the lock is taken');
+same([69, null], [tool(['run', 'untouched', '/'])['status'], client()->inspect('untouched')['fence']], '... known before the lock is taken');
 
 // What belongs to the command is not read by us.
 $ran = tool(['run', 'job', 'sh', '-c', 'echo "$@"', 'sh', '--json', '--wait', '-h', '--', 'x']);

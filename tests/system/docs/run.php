@@ -23,6 +23,8 @@ declare(strict_types=1);
 
 require __DIR__ . '/markdown.inc';
 
+const THEN_ENDED = '[end of the checks]';
+
 $arguments = array_slice($argv, 1);
 $separator = array_search('--', $arguments, true);
 [$socket, $filter] = $arguments;
@@ -46,10 +48,13 @@ function report(string $result, string $name, string $reason = ''): void
 function problem(Block $block, array $ran): ?string
 {
 	$throws = $block->notes['throws'] ?? null;
-	foreach (array_filter([$block->notes['expects'] ?? null, $throws]) as $text) {
+	foreach ($block->expected as $text) {
 		if (!str_contains($ran['output'], $text)) {
 			return "its output does not hold \"$text\"";
 		}
+	}
+	if (isset($block->notes['then']) && !str_contains($ran['output'], THEN_ENDED)) {
+		return "it ended before the end of {$block->notes['then']}";
 	}
 	if ($throws !== null) {
 		return str_contains($ran['output'], 'Uncaught ') ? null : 'it did not end by an exception';
@@ -107,7 +112,7 @@ foreach ($files as $file) {
 			// A file of its own, because __DIR__, declare() and `use` mean nothing to php -r.
 			$script = "$folder/block.php";
 			$then = isset($block->notes['then'])
-				? sprintf("\nrequire %s;\nrequire %s;\nexit(min(1, Checks::\$failed));\n", var_export(getcwd() . '/tests/php/include/check.inc', true), var_export(getcwd() . '/' . $block->notes['then'], true))
+				? sprintf("\nrequire %s;\nrequire %s;\necho '" . THEN_ENDED . "';\nexit(min(1, Checks::\$failed));\n", var_export(getcwd() . '/tests/php/include/check.inc', true), var_export(getcwd() . '/' . $block->notes['then'], true))
 				: '';
 			file_put_contents($script, "<?php\n$code\n$then");
 			$first = "$folder/first.php";
