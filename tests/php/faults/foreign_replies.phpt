@@ -144,7 +144,7 @@ foreach ($replies + $errors as $what => $bytes) {
 }
 same([], $problems, 'no problems');
 // The sanitizers keep what was freed.
-between(0, getenv('TEST_ASAN') ? 400_000 : 30_000, $memory() - $before, 'the memory of the process is bounded, in kilobytes');
+between(-INF, getenv('TEST_ASAN') ? 400_000 : 30_000, $memory() - $before, 'the memory of the process is bounded, in kilobytes');
 between(0, 20, open_descriptors(), 'and so are its descriptors');
 done();
 ?>

@@ -79,7 +79,9 @@ function wait_until(callable $condition, string $what, float $seconds = 30.0, fl
 		if (hrtime(true) > $end) {
 			throw new RuntimeException("waited $seconds s in vain until $what");
 		}
-		usleep((int) ($every * 1e6));
+		// A long wait polls less often, to leave the processors to whatever it waits for.
+		$waited = $seconds - ($end - hrtime(true)) / 1e9;
+		usleep((int) (max($every, min(0.01, $waited / 50)) * 1e6));
 	}
 	return $value;
 }

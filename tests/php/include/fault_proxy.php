@@ -478,7 +478,6 @@ final class Proxy
 	/** @param resource $stream */
 	private function write($stream, string $bytes): bool
 	{
-		$end = $this->now() + 5.0;
 		while ($bytes !== '') {
 			$written = @fwrite($stream, $bytes);
 			if ($written === false) {
@@ -489,7 +488,7 @@ final class Proxy
 				$read = $except = null;
 				$writable = [$stream];
 				// A full pipe to somebody who does not read: the proxy has others to serve.
-				if ($this->now() > $end || !@stream_select($read, $writable, $except, 1)) {
+				if (!@stream_select($read, $writable, $except, 10)) {
 					return false;
 				}
 			}

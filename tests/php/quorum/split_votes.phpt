@@ -21,7 +21,7 @@ foreach ([[2, 3], [0, 1]] as $client => $far) {
 }
 $code = <<<'PHP'
 	[$dsns, $turns] = $argument;
-	$client = new RedisLock\Client($dsns, prefix());
+	$client = new RedisLock\Client($dsns, prefix(), timeout: 30.0);
 	$client->inspect('job');
 	$lock = $client->lock('job', 30.0);
 	$waits = [];
@@ -73,22 +73,23 @@ $quorum->waitHeld(0, 'job');
 
 // Without a wait nobody waits, whoever else tries: the lock, or null.
 $workers = Worker::many(6, <<<'PHP'
-	$lock = (new RedisLock\Client($argument, prefix()))->lock('job', 30.0);
+	$lock = (new RedisLock\Client($argument, prefix(), timeout: 30.0))->lock('job', 30.0);
 	$got = $null = 0;
 	ready();
-	for ($i = 0; $i < 200; $i++) {
+	// All 200 tries can fall into a time in which the holder has no processor. So each goes on until it has won twice.
+	for ($i = 0, $end = hrtime(true) + 120e9; $i < 200 || ($got < 2 && hrtime(true) < $end); $i++) {
 		if ($lock->acquire() === null) {
 			$null++;
 		} else {
 			$got += $lock->release() ? 1 : 0;
 		}
 	}
-	tell([$got, $null]);
+	tell([$got, $null, $i]);
 	PHP, $quorum->dsns());
 start_together($workers);
 $said = array_map(fn (Worker $worker) => $worker->hear(), $workers);
-same(1200, array_sum(array_map(array_sum(...), $said)), 'without a wait: each try is an acquisition that is given back, or null');
-check(array_sum(array_column($said, 0)) > 10, 'without a wait: some of them get it', said: $said);
+same(array_column($said, 2), array_map(fn (array $one) => $one[0] + $one[1], $said), 'without a wait: each try is an acquisition that is given back, or null');
+check(min(array_column($said, 0)) >= 2, 'without a wait: each of them gets it', said: $said);
 array_map(fn (Worker $worker) => $worker->end(), $workers);
 $quorum->waitHeld(0, 'job');
 done();

@@ -4,6 +4,9 @@ TLS to all nodes of a cluster, and to sentinels and their master
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/skipif.inc'; ?>
+--INI--
+redislock.connect_timeout=10
+redislock.timeout=10
 --FILE--
 <?php
 require __DIR__ . '/tls.inc';

@@ -23,14 +23,22 @@ $queue->checkServed($line);
 same(['w1'], check_history($queue->history, fence: $fence), 'it was inside');
 
 // Also if nobody releases: the lease of a holder that is gone ends, and the wait ends.
-$gone = $queue->server->client(prefix())->lock('job', 3.0);
-check($gone->acquire(60.0) > 0, 'the lock is taken again');
+// A wait in this process, or a closed connection that the server has not noticed, would take the next waiter's place.
+$room = fn () => wait_until(fn () => (int) $queue->redis->info('clients')['connected_clients'] === 3, 'one more can connect');
+$gone = $queue->server->client(prefix())->lock('job', 600.0);
+wait_until_free('job', $queue->redis);
+check($gone->acquire() > 0, 'the lock is taken again');
+$room();
 $line = $queue->line(['w2']);
 $gone->detach();
+$queue->redis->must('PEXPIRE', lock_key('job'), 2500);
 $queue->checkServed($line);
-check($gone->acquire(60.0) > 0, 'and again');
+wait_until_free('job', $queue->redis);
+check($gone->acquire() > 0, 'and again');
 foreach ([0.3, 1.5] as $wait) {
-	$line = $queue->line(["w$wait"], wait: $wait);
+	$room();
+	// Not line(): the wait may be over before this process has seen it blocked.
+	$line = ["w$wait" => $queue->waiter("w$wait", $wait)];
 	same(['fence' => null, 'released' => null], array_diff_key($line["w$wait"]->hear(), ['waited' => 0]), "$wait s: null at the end of the wait");
 	$line["w$wait"]->end();
 }
