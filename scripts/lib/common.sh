@@ -50,6 +50,10 @@ end_group() {
 	kill -KILL -- "-$1" 2>/dev/null || true
 }
 
+# without_retries: filters PHP's run-tests.php, which repeats a failed test if the test reads the clock or its output
+# mentions a timeout. That would hide a race, and there is no option against it.
+without_retries() { sed 's/\$retried = true;//; s/goto retry;//'; }
+
 # recorded FILE COMMAND...: what it says is in FILE.log then, and FILE.status has its exit status and how many seconds it
 # took. For side_by_side, whose commands cannot say how they ended.
 recorded() {

@@ -36,6 +36,8 @@ forget_coverage() { find "$build_root/asan" "$build_root/unit" -name '*.gcda' -d
 
 report_coverage() {
 	local report=$build_root/coverage-report
+	need lcov command -v lcov
+	install_missing
 	rm -rf "$report"
 	join_traces "$build_root/asan" "$build_root/unit" "$report" >"$work/lcov.log" 2>&1 ||
 		{ fail "coverage: lcov failed"; tail -n 20 "$work/lcov.log"; return; }

@@ -1,10 +1,10 @@
 # Sourced by scripts/test: what the documentation says, and ops/.
 # shellcheck shell=bash
 
-# run_docs SO: the code blocks of the documentation, see tests/system/docs/run.php.
+# The code blocks of the documentation, see tests/system/docs/run.php.
 run_docs() {
 	local options status name reason files
-	mapfile -t options < <(php_options "$1")
+	mapfile -t options < <(php_options "$so")
 	# The code of a framework's page needs that framework: the tests of its package run it.
 	mapfile -t files < <(tree_files README.md 'docs/*.md' ':!docs/laravel.md' ':!docs/symfony.md')
 	[ ${#files[@]} -gt 0 ] || { fail "docs: there are none"; return; }
@@ -32,7 +32,7 @@ find_promtool() {
 		say "fetching promtool"
 		rm -rf "$folder"
 		mkdir -p "$folder"
-		(cd "$folder" && { apt-get download -q prometheus || { update_lists && apt-get download -q prometheus; }; } &&
+		(cd "$folder" && { apt-get download -q prometheus || { alone update_lists && apt-get download -q prometheus; }; } &&
 			dpkg-deb -x prometheus_*.deb . && rm prometheus_*.deb) >"$build_root/promtool.log" 2>&1 ||
 			{ tail -n 20 "$build_root/promtool.log" >&2; return 1; }
 	fi
@@ -50,7 +50,7 @@ run_ops() {
 	local promtool options
 	wanted "ops: promtool" || return 0
 	promtool=$(find_promtool) || { fail "ops: promtool" "there is no promtool; install what Debian calls prometheus"; return; }
-	mapfile -t options < <(php_options "$1")
+	mapfile -t options < <(php_options "$so")
 	program "ops: promtool" "$(php_binary)" "${options[@]}" -d redislock.stats_groups=1 "$root/tests/system/ops/run.php" "$promtool" \
 		"$TEST_REDIS_SOCKET"
 }

@@ -39,15 +39,18 @@ need_to_test() {
 	need iptables has_program iptables
 	need libfaketime has_faketime
 	need php-fpm has_fpm
-	if [ -z "${quick:-}" ]; then
-		need valgrind command -v valgrind
-		need lcov command -v lcov
-		need nodejs command -v node
-	fi
 	need mandoc command -v mandoc
 	need man-db command -v man
 	need nutcracker has_program nutcracker
 	need liblua5.1-0-dev pkg-config --exists lua5.1
+}
+
+need_composer() {
+	need composer command -v composer
+	need unzip command -v unzip
+	need php-curl php_has curl
+	need php-mbstring php_has mbstring
+	need php-xml php_has dom
 }
 
 # A user who is not root may not have the folder of the administrator's programs in the PATH.
@@ -98,7 +101,7 @@ install_missing() {
 		fi
 		export DEBIAN_FRONTEND=noninteractive
 		apt-get update -q </dev/null
-		apt-get install -q -y --no-install-recommends "$@" </dev/null
+		apt-get -o DPkg::Lock::Timeout=300 install -q -y --no-install-recommends "$@" </dev/null
 	AS_ROOT
 	{ tail -n 20 "$log" >&2; die "could not install: apt-get install ${packages[*]}"; }
 }

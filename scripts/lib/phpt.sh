@@ -58,6 +58,7 @@ run_phpt() {
 	mapfile -t tests < <(cd "$copy" && find tests -name '*.phpt' | sort)
 	local chosen=()
 	for file in "${tests[@]}"; do
+		[[ $file != tests/php/deployments/* || -n ${TEST_DEPLOYMENTS:-} ]] || continue
 		# The tool is PHP, and a test of it is a process after another, each slow to start under the sanitizers.
 		case $variant:$file in
 			asan:tests/php/tool/*) continue ;;
@@ -78,24 +79,22 @@ run_phpt() {
 	# Under the sanitizers everything is slower, and memory is not what it seems; a few tests have to know.
 	case $variant in asan | valgrind) export TEST_ASAN=1 SKIP_ASAN=1 ;; esac
 	# For what hangs. A machine that is busy takes its time.
-	local limit=300
+	local limit=600
 	if [ "$variant" = valgrind ]; then
-		limit=600
 		options+=(-m)
 		# Without it run-tests.php sees no leak: it looks for "ERROR SUMMARY: 0", and a leak is no error by itself.
 		export VALGRIND_OPTS="--leak-check=full --show-leak-kinds=definite --errors-for-leak-kinds=definite --trace-children-skip=*redis-server*,*valkey-server*,*/sh,*/env,*/openssl"
 	fi
 	# -x is PHP's own way to leave out what is slow: such a test says so in --SKIPIF--, see tests/php/include/skipif_slow.inc.
 	[ -z "${quick:-}" ] || options+=(-x)
-	one_test_at_a_time >"$work/run-tests.php"
+	one_test_at_a_time | without_retries >"$work/run-tests.php"
 	# A test that is interrupted cannot clean up; what it has made goes with $work. A short name: sockets have few bytes for it.
 	mkdir -p "$work/t"
 	local runner=(env TMPDIR="$work/t" "$(php_binary)" -n "$work/run-tests.php" -q -p "$php" "${options[@]}" --set-timeout "$limit"
 		--show-diff --no-color --no-progress -g FAIL,SKIP,BORK,WARN,LEAK,XFAIL,XLEAK)
 	# Tests mostly wait for processes and servers, so more of them than processors.
-	run_child "${runner[@]}" -j"${TEST_JOBS:-$(($(nproc) * 4))}" -W "$work/phpt.tsv" "${chosen[@]}" \
-		>"$work/phpt.log" 2>&1 || status=$?
-	run_failed_again "$copy" "${runner[@]}"
+	run_child announcing_failures "$label" "${runner[@]}" -j"${TEST_JOBS:-$(($(nproc) * 4))}" -W "$work/phpt.tsv" \
+		"${chosen[@]}" || status=$?
 	unset TEST_PHP_SRCDIR TEST_ASAN SKIP_ASAN VALGRIND_OPTS
 
 	take_phpt_results "$label" "$copy"
@@ -109,25 +108,22 @@ run_phpt() {
 
 # Those that say of themselves that they are slow come first: one that takes a minute must not begin when all others are done.
 slow_first() {
-	grep -lF skipif_slow.inc "$@" || true
-	grep -LF skipif_slow.inc "$@" || true
+	{
+		printf '%s\n' "$@" | grep -F /tests/php/deployments/ || true
+		grep -lF skipif_slow.inc "$@" || true
+		printf '%s\n' "$@"
+	} | awk '!seen[$0]++'
 }
 
 # PHP's run-tests.php, but for one thing: it gives 33 tests at once to each of its workers, and in the end most of them have
 # nothing to do while the last one still has a folder of slow tests. Here each gets one, and comes back for another.
 one_test_at_a_time() { sed 's/count(\$files) <=\{0,1\} \$batchSize/count($files) < 1/' "$build_root/default/run-tests.php"; }
 
-# run_failed_again COPY COMMAND...: a test that failed beside others may have found a busy machine. Up to three are run once
-# more, each by itself. Those that pass then become AGAIN: they are listed at the end, so that somebody looks at them.
-run_failed_again() {
-	local copy=$1 failed file
+# announcing_failures LABEL COMMAND...: logs what run-tests.php prints, and names each test as soon as it fails.
+announcing_failures() {
+	local label=$1
 	shift
-	mapfile -t failed < <(awk -F'\t' '$1 == "FAILED" { print $2 }' "$work/phpt.tsv")
-	[ ${#failed[@]} -le 3 ] || return 0
-	for file in "${failed[@]}"; do
-		run_child "$@" -j1 -W "$work/again.tsv" "$copy/${file#"$copy"/}" >"$work/again.log" 2>&1 || true
-		! grep -q '^PASSED' "$work/again.tsv" || sed -i "s|^FAILED\t$file\$|AGAIN\t$file|" "$work/phpt.tsv"
-	done
+	"$@" 2>&1 | tee "$work/phpt.log" | sed -unE "s,^(FAIL|BORK|WARN|LEAK).*\[tests/php/(.*\.phpt)\].*,  failing: $label: \2,p"
 }
 
 take_phpt_results() {
@@ -141,18 +137,7 @@ take_phpt_results() {
 				reason=$(grep -F "[tests/php/$file]" "$work/phpt.log" | sed -n 's/^SKIP.*\] reason: //p' | head -n 1)
 				skip "$label: $file" "${reason:-no reason}"
 				;;
-			WARNED)
-				# run-tests.php runs a test that reads the clock once more: the machine may have been busy. It is listed
-				# at the end, so that somebody looks at it.
-				if grep -F "[tests/php/$file]" "$work/phpt.log" | grep -qF '(warn: Test passed on retry attempt)'; then
-					pass "$label: $file" "only when it was run again"
-				else
-					fail "$label: $file" "$status"
-					failed=1
-				fi
-				;;
-			AGAIN) pass "$label: $file" "only when it was run again"; failed=1 ;;
-			# Neither is a test that is expected to fail one that passed.
+			# That includes a warning, and a test that is expected to fail.
 			*) fail "$label: $file" "$status"; failed=1 ;;
 		esac
 	done <"$work/phpt.tsv"

@@ -41,6 +41,7 @@ run_program() {
 	local file=$work/program-$1 words
 	mapfile -d '' -t words <"$file.command"
 	recorded "$file" "${words[@]}"
+	[ ${#row_names[@]} -eq 1 ] || grep -qE '^(0|77) ' "$file.status" || printf '  failing: %s\n' "${row_names[$1]}"
 }
 
 take_program() {
@@ -60,17 +61,28 @@ take_program() {
 
 # The sanitizers do not see memory that is used and was never written, nor what two threads do to each other.
 run_valgrind() {
+	! wanted "valgrind: random rounds" || need valgrind command -v valgrind
+	install_missing
+	at_once 2 name_valgrind
+}
+
+name_valgrind() {
 	program "valgrind: random rounds" env PHP="$(php_binary)" "$root/tests/php/faults/under_valgrind" "$so"
 	program "threads: the thread sanitizer" "$root/tests/core/races/build-and-run"
 }
 
-run_interrupted() { program "nothing survives a test run" "$root/tests/system/interrupted"; }
+run_harness() {
+	program "planted faults fail the test runners" "$root/tests/system/planted-faults"
+	[ -z "$full" ] || program "nothing survives a test run" "$root/tests/system/interrupted"
+}
+
+run_lint() { program "lint" "$root/scripts/lint"; }
 
 run_fuzzers() { program "fuzz" "$root/tests/core/fuzz/build-and-run" 20; }
 
 # A million schedules, and the proof that broken code does not pass them.
 run_simulation() {
-	if [ -n "${quick:-}" ]; then
+	if [ -z "$full" ]; then
 		program "sim: the core as it is" "$root/tests/core/sim/run" --schedules=20000 --jobs="$(nproc)"
 		return
 	fi
@@ -84,7 +96,7 @@ run_integrations() { at_once $(($(nproc) * 2)) name_integrations; }
 name_integrations() {
 	local version
 	for version in 11 12 13; do
-		# Laravel 13 needs a newer PHP than Debian 12 has.
+		# Laravel 13 needs a newer PHP than Debian 12 has. There scripts/matrix runs it.
 		[ "$version" -lt 13 ] || [ "$("$PHP_CONFIG" --vernum)" -ge 80300 ] || continue
 		program "integrations/laravel, Laravel $version" "$root/integrations/laravel/test" "$version"
 	done
@@ -92,7 +104,6 @@ name_integrations() {
 	program "integrations/symfony on the polyfill" "$root/integrations/symfony/test" --polyfill --filter 'LockStoreTest|FencingLockTest|testAKilledWorker'
 	program "integrations/pdo" "$root/integrations/pdo/test"
 	program "integrations/polyfill" "$root/integrations/polyfill/test"
-	program "integrations/symfony: PHPStan" "$root/integrations/symfony/analyse"
 }
 
 # The demo, and with --faults the torture test. Leases and faults take their time, so the workers leave the processors idle.
@@ -113,8 +124,8 @@ name_demos() {
 # Whether it still runs; what it measures on a machine that is busy with tests says nothing.
 run_benchmarks() { program "bench" env REDISLOCK_SO="$so" "$root/bench/run" --rounds=1 --no-peers; }
 
-# run_install SO: whether people can install it, on this system and on others, and use it with their tools.
-run_install() { at_once $(($(nproc) + 1)) name_installs "$1"; }
+# Whether people can install it, on this system and on others.
+run_install() { at_once $(($(nproc) + 1)) name_installs; }
 
 # Those that take longest come first.
 name_installs() {
@@ -123,7 +134,14 @@ name_installs() {
 	program "package: PECL" "$root/tests/system/package/pecl"
 	program "platform: Windows" "$root/tests/system/platform/windows"
 	program "platform: without Linux" "$root/tests/system/platform/without-linux"
-	program "stubs: PHPStan and Psalm" "$root/tests/system/stubs/run" "$1"
+}
+
+# Whether it works with the tools of its users. None of these tests depends on timing.
+run_tooling() {
+	! wanted "platform: config.w32" || need nodejs command -v node
+	install_missing
+	program "integrations/symfony: PHPStan" "$root/integrations/symfony/analyse"
+	program "stubs: PHPStan and Psalm" "$root/tests/system/stubs/run" "$so"
 	program "package: PIE" "$root/tests/system/package/pie"
 	program "platform: config.w32" node "$root/tests/system/platform/config_w32.js" "$root"
 }

@@ -9,8 +9,7 @@ allowed_skips=$root/tests/allowed_skips
 # wanted NAME: does --filter let this test run?
 wanted() { [[ -z ${filter:-} || $1 == *"$filter"* ]]; }
 
-# pass NAME [REMARK]
-pass() { printf 'PASS\t%s\t%s\n' "$1" "${2:-}" >>"$results"; }
+pass() { printf 'PASS\t%s\t\n' "$1" >>"$results"; }
 
 fail() {
 	printf 'FAIL\t%s\t%s\n' "$1" "${2:-}" >>"$results"
@@ -43,6 +42,11 @@ check() {
 	fi
 }
 
+# merge_results NAME FILE: adds what another run wrote with --results. A run that ends early writes nothing.
+merge_results() {
+	if [ -s "$2" ]; then cat "$2" >>"$results"; else fail "$1" "it gave no results"; fi
+}
+
 count() { awk -F'\t' -v status="$1" '$1 == status { n++ } END { print n + 0 }' "$results"; }
 
 # Runs a group of tests and says how it went and how long it took; nothing, if --filter leaves none of it.
@@ -64,10 +68,6 @@ summary() {
 	if [ "$skipped" -gt 0 ]; then
 		printf '== skipped\n'
 		awk -F'\t' '$1 == "SKIP" { print "   " $2 ": " $3 }' "$results"
-	fi
-	if [ "$(awk -F'\t' '$1 == "PASS" && $3 != ""' "$results" | wc -l)" -gt 0 ]; then
-		printf '== passed, but\n'
-		awk -F'\t' '$1 == "PASS" && $3 != "" { print "   " $2 ": " $3 }' "$results"
 	fi
 	if [ "$failed" -gt 0 ]; then
 		printf '== failed\n'

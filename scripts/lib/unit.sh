@@ -3,7 +3,7 @@
 # shellcheck shell=bash
 
 build_units() {
-	run_child make --no-print-directory -s -j"$(nproc)" -k -C "$root/tests/core/unit" OUT="$build_root/unit" >"$work/unit-build.log" 2>&1
+	run_child flock "$build_root/unit.lock" make --no-print-directory -s -j"$(nproc)" -k -C "$root/tests/core/unit" OUT="$build_root/unit" >"$work/unit-build.log" 2>&1
 }
 
 run_units() {
@@ -13,7 +13,8 @@ run_units() {
 		! wanted "unit: $program" || chosen+=("$program")
 	done
 	[ ${#chosen[@]} -gt 0 ] || return 0
-	build_units || cat "$work/unit-build.log"
+	# Programs from an earlier build would pass in the place of a core that no longer compiles.
+	build_units || { fail "unit: the build"; cat "$work/unit-build.log"; }
 	for program in "${chosen[@]}"; do
 		if [ -x "$build_root/unit/$program" ] && [ ! "$root/tests/core/unit/$program.c" -nt "$build_root/unit/$program" ]; then
 			ready+=("$program")

@@ -1,0 +1,115 @@
+# Sourced by scripts/test: the groups of tests, and when each runs.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # the options, $root, $work and $so come from scripts/test
+
+group_names=()
+declare -A group_level group_lane group_function group_title
+
+# define_group NAME LEVEL LANE FUNCTION TITLE
+#
+# Most tests wait for leases and servers and leave the processors idle. Groups in the background lane use that time, at
+# a low priority. They can be starved for long, so none of their tests may depend on timing.
+define_group() {
+	group_names+=("$1")
+	group_level[$1]=$2 group_lane[$1]=$3 group_function[$1]=$4 group_title[$1]=$5
+}
+
+define_group tree         default foreground run_checks       "checks of the source tree"
+define_group phpt         default foreground run_default_phpt "PHPT"
+define_group unit         default foreground run_units        "unit tests of the core, with sanitizers"
+define_group docs         default foreground run_docs         "code blocks of the documentation"
+define_group ops          default foreground run_ops          "metrics, alerts and dashboard"
+define_group harness      default foreground run_harness      "the test runners themselves"
+define_group asan         full    foreground run_asan_phpt    "PHPT, built with sanitizers"
+define_group coverage     full    foreground run_coverage     "lines that the groups unit and asan ran"
+define_group polyfill     full    foreground run_polyfill     "PHPT on the polyfill, without the slow ones"
+define_group valgrind     full    foreground run_valgrind     "valgrind and the thread sanitizer"
+define_group fuzz         full    foreground run_fuzzers      "fuzzing"
+define_group integrations full    foreground run_integrations "Composer packages"
+define_group install      full    foreground run_install      "installation, and other platforms"
+define_group demo         full    foreground run_demos        "demo and torture test"
+define_group bench        full    foreground run_benchmarks   "benchmarks run to their end"
+define_group matrix       matrix  foreground run_matrix       "scripts/matrix"
+define_group lint         full    background run_lint         "scripts/lint"
+define_group tooling      full    background run_tooling      "PHPStan, Psalm, PIE and config.w32"
+define_group simulation   default background run_simulation   "simulated faults"
+
+# A filtered run says nothing about coverage.
+run_coverage() { [ -n "$filter" ] || report_coverage; }
+
+run_polyfill() { quick=yes run_polyfill_phpt; }
+
+is_group() { [ -n "${group_level[$1]:-}" ]; }
+
+list_groups() {
+	local name
+	for name in "${group_names[@]}"; do
+		printf '%-14s %-8s %s\n' "$name" "${group_level[$name]}" "${group_title[$name]}"
+	done
+}
+
+is_selected() {
+	[ "$1" != matrix ] || [ -z "$matrix" ] || return 0
+	if [ ${#selected[@]} -gt 0 ]; then
+		[[ " ${selected[*]} " == *" $1 "* ]]
+	else
+		[[ ${group_level[$1]} == default || (${group_level[$1]} == full && -n $full) ]]
+	fi
+}
+
+run_lane() {
+	local name
+	for name in "${group_names[@]}"; do
+		if [ "${group_lane[$name]}" = "$1" ] && is_selected "$name"; then
+			group "$name" "${group_function[$name]}"
+		fi
+	done
+}
+
+# While the PHPT run, builds what later groups need. Each of them builds again, and reports a failure then.
+build_ahead() {
+	! is_selected unit || build_units || true
+	! is_selected asan || run_child "$root/scripts/build" asan || true
+	! is_selected matrix || run_child "$root/scripts/matrix" --prepare || true
+}
+
+# Runs in a subshell, with its own folder and results.
+background_lane() {
+	trap end_child EXIT
+	trap 'exit 143' TERM HUP
+	renice -n 10 -p "$BASHPID" >/dev/null
+	work=$work/background
+	results=$work/results.tsv
+	mkdir "$work"
+	: >"$results"
+	! is_selected phpt || build_ahead >/dev/null 2>&1
+	run_lane background
+}
+
+background_pid=
+
+stop_background() {
+	[ -n "$background_pid" ] || return 0
+	kill -TERM "$background_pid" 2>/dev/null || return 0
+	wait "$background_pid" || true
+}
+
+run_groups() {
+	if [ -n "$filter" ]; then
+		run_lane foreground
+		run_lane background
+		return
+	fi
+	if is_selected unit && is_selected asan; then forget_coverage; fi
+	# Both lanes use Composer, and neither must find it half installed.
+	if is_selected lint || is_selected tooling; then
+		need_composer
+		install_missing
+	fi
+	background_lane &
+	background_pid=$!
+	run_lane foreground
+	wait "$background_pid" || fail "the background groups" "exit status $?"
+	background_pid=
+	cat "$work/background/results.tsv" >>"$results"
+}
