@@ -30,7 +30,7 @@ jobs:
         ports: ['6379:6379']
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Build with PHP's official images
         # With threads and without: what is usual has no word for it in the name of the image, and that changes with PHP 8.6.
         run: |
@@ -57,7 +57,7 @@ jobs:
           done
         env:
           PHP: ${{ matrix.php }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: linux-${{ matrix.php }}-${{ matrix.runner }}
           path: .build/release/*.zip
@@ -67,6 +67,8 @@ jobs:
   macos:
     name: PHP ${{ matrix.php }} ${{ matrix.threads }}, macOS
     runs-on: macos-latest
+    # macOS is untested, and must not hold back the Linux binaries.
+    continue-on-error: true
     strategy:
       fail-fast: false
       matrix:
@@ -74,7 +76,7 @@ jobs:
         threads: [nts, zts]
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Install hiredis, OpenSSL, Redis, and the tools of GNU that the scripts use
         run: |
           brew install bash coreutils flock hiredis openssl@3 pkg-config redis
@@ -91,7 +93,7 @@ jobs:
           redis-server --daemonize yes
           unzip -q "$(cat file)" -d built
           php -n -d extension="$PWD/built/redislock.so" -r "$TAKE_A_LOCK"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: macos-${{ matrix.php }}-${{ matrix.threads }}
           path: .build/release/*.zip

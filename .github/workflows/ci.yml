@@ -24,9 +24,9 @@ jobs:
     steps:
       - name: Install git
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
-          fetch-depth: 0    # one test builds the last release
+          fetch-depth: 0    # the compatibility tests build earlier releases
       - name: Trust the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Run everything
@@ -47,7 +47,9 @@ jobs:
     steps:
       - name: Install git
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
       - name: Trust the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Test
@@ -58,7 +60,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Build every Dockerfile of the documentation
         run: tests/system/package/dockerfiles docs/install.md
 
@@ -71,7 +73,7 @@ jobs:
         php: ['8.2', '8.4']
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Install hiredis, OpenSSL and Redis
         run: brew install hiredis openssl@3 pkg-config redis
       - uses: shivammathur/setup-php@v2

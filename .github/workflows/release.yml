@@ -1,5 +1,9 @@
 # A tag makes a release: the PECL package, which is PIE's source package as well, and files for machines without a compiler.
 # PIE looks for a file with the name of the tag in it. So the tag is the version, without a "v".
+#
+# Each Composer package is attached as a zip, and pushed to a repository named like this one plus "-cli", "-laravel",
+# "-pdo", "-polyfill", "-stubs" or "-symfony", for Packagist to read. Create those repositories first, and the secret
+# PACKAGES_TOKEN that may write to them. After a release, add it to tests/system/compatibility/releases.
 name: Release
 
 on:
@@ -22,7 +26,7 @@ jobs:
     steps:
       - name: Install git
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Trust the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: The tag is the version
@@ -43,10 +47,32 @@ jobs:
         run: |
           pecl package package.xml
           cp "redislock-${{ steps.version.outputs.version }}.tgz" "php_redislock-${{ steps.version.outputs.version }}-src.tgz"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: source
           path: '*redislock-*.tgz'
+          if-no-files-found: error
+
+  composer:
+    name: Composer packages
+    needs: package
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+      - name: Build
+        run: |
+          scripts/composer-packages --commit "$GITHUB_REF" built
+          tar -C built/git -cf splits.tar .
+      - uses: actions/upload-artifact@v7
+        with:
+          name: composer
+          path: built/redislock-*-${{ needs.package.outputs.version }}.zip
+          if-no-files-found: error
+      - uses: actions/upload-artifact@v7
+        with:
+          name: splits
+          path: splits.tar
           if-no-files-found: error
 
   binaries:
@@ -63,22 +89,68 @@ jobs:
 
   release:
     name: Release
-    needs: [package, binaries, windows]
+    needs: [package, composer, binaries]
     runs-on: ubuntu-latest
     permissions:
       contents: write
       # For the attestations: `gh attestation verify FILE --repo REPOSITORY` shows that this workflow has built a file.
       id-token: write
       attestations: write
+      artifact-metadata: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
+          pattern: '{source,composer,linux-*,macos-*}'
           path: assets
           merge-multiple: true
-      - uses: actions/attest-build-provenance@v2
+      - uses: actions/attest@v4
         with:
           subject-path: assets/*
       - name: Publish
         run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes assets/*
+        env:
+          GH_TOKEN: ${{ github.token }}
+
+  push-packages:
+    name: Push the Composer packages
+    needs: release
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: splits
+      - name: Push
+        run: |
+          : "${GH_TOKEN:?set the secret PACKAGES_TOKEN, then run this job again}"
+          gh auth setup-git
+          tar -xf splits.tar
+          for split in *.git; do
+            git --git-dir="$split" push --atomic "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY-$split" +main "$GITHUB_REF"
+          done
+        env:
+          GH_TOKEN: ${{ secrets.PACKAGES_TOKEN }}
+
+  # Windows is untested, so the release does not wait for it.
+  release-windows:
+    name: Add the Windows binaries
+    needs: [release, windows]
+    runs-on: ubuntu-latest
+    permissions:
+      contents: write
+      id-token: write
+      attestations: write
+      artifact-metadata: write
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          pattern: windows-*
+          path: assets
+          merge-multiple: true
+      - uses: actions/attest@v4
+        with:
+          subject-path: assets/*
+      - name: Publish
+        run: gh release upload "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" assets/*
         env:
           GH_TOKEN: ${{ github.token }}

@@ -26,7 +26,7 @@ jobs:
     env:
       LIBRARIES: C:\vcpkg\installed\x64-windows-static-md
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Build hiredis and OpenSSL
         run: vcpkg install "hiredis[ssl]:x64-windows-static-md"
       - uses: php/setup-php-sdk@v0.12
@@ -59,9 +59,11 @@ jobs:
         run: |
           New-Item -ItemType Directory pack | Out-Null
           Copy-Item (Get-ChildItem -Recurse -Filter php_redislock.dll | Select-Object -First 1) "pack/$env:NAME.dll"
-          Copy-Item LICENSE, README.md, CHANGELOG.md pack
+          Copy-Item LICENSE, NOTICES, README.md, CHANGELOG.md pack
+          # Unlike on other systems, OpenSSL is linked in too.
+          Copy-Item "$env:LIBRARIES/share/openssl/copyright" pack/LICENSE.OpenSSL
           Compress-Archive pack/* "$env:NAME.zip"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: windows-${{ matrix.php }}-${{ matrix.ts }}
           path: php_redislock-*.zip
