@@ -22,9 +22,7 @@ function worker(string $with, string $code, ?string $dsn = null): Worker
 // The interface: everything public, with types, defaults and constants.
 $interface = <<<'PHP'
 	$described = [];
-	foreach (['RedisLock', 'RedisLock\Client', 'RedisLock\Semaphore', 'RedisLock\LockSet', 'RedisLock\Mutex', 'RedisLock\MutexFactory',
-		'RedisLock\ServerException', 'RedisLock\QuorumException', 'RedisLock\LostException', 'RedisLock\NotAcquiredException',
-		'RedisLock\ConnectionException', 'RedisLock\UncertainException', 'RedisLock\RedisLockError'] as $name) {
+	foreach (hear() as $name) {
 		$class = new ReflectionClass($name);
 		$parents = [...class_parents($name), ...class_implements($name)];
 		sort($parents);
@@ -46,10 +44,11 @@ $interface = <<<'PHP'
 	}
 	tell([extension_loaded('redislock'), class_exists(Redis::class), $described]);
 	PHP;
-[$loaded, , $expected] = worker('EXTENSION', $interface)->hear();
+$classes = (new ReflectionExtension('redislock'))->getClassNames();
+[$loaded, , $expected] = worker('EXTENSION', $interface)->ask($classes);
 same(true, $loaded, 'the extension wins where it is loaded');
 foreach (['PHPREDIS', 'PREDIS'] as $with) {
-	[$loaded, $phpredis, $described] = worker($with, $interface)->hear();
+	[$loaded, $phpredis, $described] = worker($with, $interface)->ask($classes);
 	same([false, $with === 'PHPREDIS'], [$loaded, $phpredis], "$with: what is loaded");
 	foreach ($expected as $class => $members) {
 		same($members, $described[$class], "$with: $class");
@@ -91,8 +90,7 @@ foreach (['EXTENSION', 'RELEASE', 'PHPREDIS', 'PREDIS', 'EXTENSION', 'RELEASE', 
 				$redis->must('RPUSH', 'fences', $fence);
 				$redis->must('SET', 'count', $count + 1);
 			}, 60.0);
-			// The first release had none.
-			method_exists($client, 'semaphore') && $client->semaphore('two', 2)->synchronized(function () use ($redis): void {
+			$client->semaphore('two', 2)->synchronized(function () use ($redis): void {
 				$redis->must('RPUSH', 'inside', $redis->must('INCR', 'now'));
 				$redis->must('DECR', 'now');
 			}, 60.0);

@@ -1,0 +1,136 @@
+<?php
+/* The surface of the extension, the polyfill and the packages. Runs in a process of the version that it describes. */
+declare(strict_types=1);
+
+use Symfony\Component\Config\Definition\ArrayNode;
+use Symfony\Component\Config\Definition\NodeInterface;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+
+require __DIR__ . '/classes.inc';
+require __DIR__ . '/shape.inc';
+require __DIR__ . '/../applications.inc';
+
+/** Which DSNs a client can be made from. Nothing connects. */
+function describe_dsns(string $label, Closure $client): array
+{
+	$dsns = ['redis://user:secret@127.0.0.1:1/2', 'redis://[::1]:1', 'redis://[::1]:1,redis://[::1]:2,redis://[::1]:3'];
+	foreach (['valkey', 'valkeys', 'redislock', 'redislock+tls'] as $scheme) {
+		$dsns[] = "$scheme://127.0.0.1:1";
+	}
+	$options = [
+		'db=1', 'connect_timeout=1', 'timeout=1', 'replicas=1', 'seed=127.0.0.1:2', 'sentinel=a',
+		'sentinel=a&sentinel_user=b&sentinel_password=c', 'cafile=/a', 'capath=/a', 'cert=/a&key=/b', 'peer_name=a',
+		'verify_peer=0', 'verify_peer=true', 'prefix=a', 'initial_ttl=1', 'max_wait=1', 'dbindex=1', 'read_timeout=1',
+		'redis_sentinel=a', 'redis_cluster=1',
+	];
+	foreach (['redis://127.0.0.1:1', 'rediss://127.0.0.1:1', 'unix:///a', 'redislock+unix:///a'] as $address) {
+		array_push($dsns, ...array_map(fn ($option) => "$address?$option", $options));
+	}
+	$surface = [];
+	foreach ($dsns as $dsn) {
+		try {
+			$client($dsn);
+			$surface["$label $dsn"] = [];
+		} catch (ValueError | InvalidArgumentException) {
+			continue;
+		}
+	}
+	check($surface !== [], "$label: some are accepted");
+	return $surface;
+}
+
+function describe_client(): array
+{
+	$client = new RedisLock\Client(shared_dsn(), prefix());
+	return describe_dsns('DSN', fn ($dsn) => new RedisLock\Client($dsn))
+		+ $client->lock('group:a')->synchronized(fn () => describe_shape('inspect()', $client->inspect('group:a')));
+}
+
+function describe_metrics(): array
+{
+	$surface = describe_shape('stats()', RedisLock::stats());
+	foreach (explode("\n", RedisLock::metrics()) as $line) {
+		if (preg_match('/^# TYPE (\w+) (\w+)/', $line, $found)) {
+			$surface["metric $found[1]"] = ['value' => $found[2]];
+		} elseif (preg_match('/^\w\S*/', $line, $found)) {
+			$surface['series ' . preg_replace('/version="[^"]*"/', 'version', $found[0])] = [];
+		}
+	}
+	return $surface;
+}
+
+function describe_extension(): array
+{
+	$extension = new ReflectionExtension('redislock');
+	$surface = describe_classes($extension->getClassNames()) + describe_client() + describe_metrics();
+	foreach (ini_get_all('redislock') as $name => $setting) {
+		$surface["setting $name"] = ['value' => "access $setting[access]"];
+	}
+	return $surface;
+}
+
+function describe_polyfill(): array
+{
+	$folder = getenv('TEST_TREE') . '/integrations/polyfill/src';
+	return is_dir($folder) ? describe_classes(array_keys(class_map($folder))) + describe_client() : [];
+}
+
+function describe_laravel(): array
+{
+	$app = laravel_application(shared_socket());
+	$surface = array_map(fn () => [], describe_shape('Laravel setting redislock', $app['config']['redislock']));
+	$config = file_get_contents(getenv('TEST_TREE') . '/integrations/laravel/config/redislock.php');
+	preg_match_all("/env\('\w+'/", $config, $variables);
+	$names = [...$variables[0], ...Illuminate\Support\ServiceProvider::publishableGroups()];
+	foreach (Illuminate\Support\Facades\Artisan::all() as $name => $command) {
+		$names[] = "artisan $name";
+		foreach (array_keys($command->getDefinition()->getOptions()) as $option) {
+			$names[] = "artisan $name --$option";
+		}
+		foreach (array_keys($command->getDefinition()->getArguments()) as $position => $argument) {
+			$names[] = "artisan $name, argument $position: $argument";
+		}
+	}
+	foreach (preg_grep('/redislock/i', $names) as $name) {
+		$surface["Laravel $name"] = [];
+	}
+	Illuminate\Support\Facades\Artisan::call('redislock:inspect', ['name' => 'a', '--json' => true]);
+	$inspected = json_decode(Illuminate\Support\Facades\Artisan::output(), true, flags: JSON_THROW_ON_ERROR);
+	return $surface + describe_shape('artisan redislock:inspect', $inspected);
+}
+
+function describe_symfony_settings(NodeInterface $node): array
+{
+	$children = $node instanceof ArrayNode ? array_values($node->getChildren()) : [];
+	$own = ["Symfony setting {$node->getPath()}" => []];
+	return array_merge($own, ...array_map(describe_symfony_settings(...), $children));
+}
+
+function describe_symfony(): array
+{
+	$configuration = symfony_bundle()->getContainerExtension()->getConfiguration([], new ContainerBuilder());
+	return describe_symfony_settings($configuration->getConfigTreeBuilder()->buildTree()) + describe_dsns(
+		'Symfony DSN',
+		fn ($dsn) => RedisLock\Symfony\ClientFactory::create($dsn, null, null, null, null, null),
+	);
+}
+
+function describe_packages(): array
+{
+	// SemaphoreStore must load without the optional symfony/semaphore. Only its signatures are read.
+	if (!interface_exists(Symfony\Component\Semaphore\PersistingStoreInterface::class)) {
+		eval('namespace Symfony\Component\Semaphore; interface PersistingStoreInterface {}');
+	}
+	// The rules need to know the extension's types. describe_extension() checks them.
+	$types = describe_classes((new ReflectionExtension('redislock'))->getClassNames());
+	$surface = array_map(fn () => ['internal' => true], $types);
+	foreach (package_manifests() as $folder => $manifest) {
+		$surface["package $manifest[name]"] = [];
+		foreach ($manifest['autoload']['psr-4'] ?? [] as $namespace => $path) {
+			foreach (php_files("$folder/$path") as $file) {
+				$surface += describe_class($namespace . strtr(substr($file, strlen("$folder/$path"), -4), '/', '\\'));
+			}
+		}
+	}
+	return $surface + describe_symfony() + describe_laravel();
+}

@@ -1,0 +1,136 @@
+<?php
+/* A released worker and a current one share each kind of lock, in both roles, on each kind of deployment. */
+declare(strict_types=1);
+
+require __DIR__ . '/versions.inc';
+require_once __DIR__ . '/../../php/include/cluster.inc';
+require_once __DIR__ . '/../../php/include/sentinel.inc';
+
+/** How each kind is created and acquired. Two holders of "permits" need more than the semaphore has. */
+const KINDS = [
+	'lock' => ['lock("a", 120.0)', 'acquire'],
+	'renewing lock' => ['lock("a", 100.0, renewFor: 120.0)', 'acquire'],
+	'set' => ['locks(["b", "a"], 120.0)', 'acquire'],
+	'reader' => ['lock("a", 120.0)', 'acquireRead'],
+	'permits' => ['semaphore("a", 3, 120.0, 2)', 'acquire'],
+	'one permit' => ['semaphore("a", 3, 120.0)', 'acquire'],
+];
+const SHARING = ['reader, reader', 'permits, one permit', 'one permit, permits', 'one permit, one permit'];
+
+/** A worker that evaluates each expression it is sent. */
+function peer(Version $version, string $dsn): Worker
+{
+	return $version->worker(<<<'PHP'
+		$client = new RedisLock\Client($argument, 'test:', 20.0, 20.0);
+		while (true) {
+			tell(eval('return ' . hear() . ';'));
+		}
+		PHP, $dsn);
+}
+
+function take(string $kind, float $wait = 0.0): string
+{
+	[$create, $method] = KINDS[$kind];
+	return "(\$lock = \$client->$create)->$method($wait)" . ($kind === 'set' ? '["a"] ?? null' : '');
+}
+
+function check_exclusion(Worker $holder, Worker $other, string $held, string $wanted, ?Closure $blocked, string $what)
+{
+	$first = $holder->ask(take($held, 60.0));
+	check($first > 0, "$what: acquired");
+	same(true, $holder->ask('$lock->renew()'), "$what: renewed");
+	$second = $other->ask(take($wanted));
+	same(in_array("$held, $wanted", SHARING, true), $second !== null, "$what: both hold it");
+	if ($second === null) {
+		$other->tell(take($wanted, 60.0));
+		$blocked === null || wait_until(fn () => $blocked() === 1, "$what: queued");
+	}
+	same(true, $holder->ask('$lock->release()'), "$what: released");
+	$second ??= $other->hear();
+	check($second > $first, "$what: the fence grows", first: $first, second: $second);
+	same(true, $other->ask('$lock->release()'), "$what: the second holder releases");
+}
+
+function check_transfer(Worker $from, Worker $to, string $kind, string $what): void
+{
+	$fence = $from->ask(take($kind, 60.0));
+	$token = var_export($from->ask('$lock->detach()'), true);
+	$attached = $to->ask('($lock = $client->' . KINDS[$kind][0] . ")->attach($token)");
+	check($fence > 0 && $attached > $fence, "$what: attaches a $kind", fence: $fence, attached: $attached);
+	same(true, $to->ask('$lock->renew() && $lock->release()'), "$what: renews and releases it");
+}
+
+function check_upgrade(Worker $writer, Worker $reader, string $what): void
+{
+	check($writer->ask(take('reader', 60.0)) > 0 && $reader->ask(take('reader')) > 0, "$what: both read");
+	same(null, $writer->ask('$lock->upgrade()'), "$what: no upgrade beside a reader");
+	same(true, $reader->ask('$lock->release()'), "$what: the reader leaves");
+	check($writer->ask('$lock->upgrade()') > 0, "$what: upgraded");
+	same(null, $reader->ask(take('reader')), "$what: no reader beside a writer");
+	check($writer->ask('$lock->downgrade()') > 0 && $reader->ask(take('reader', 60.0)) > 0, "$what: downgraded");
+	same([true, true], [$writer->ask('$lock->release()'), $reader->ask('$lock->release()')], "$what: both leave");
+}
+
+/** Background renewal notices that the other version has taken over, and leaves the new holder alone. */
+function check_takeover(Worker $loser, Worker $winner, string $what): void
+{
+	check($loser->ask('($lock = $client->lock("a", 1.0, renewFor: 120.0))->acquire(60.0)') > 0, "$what: renews");
+	$winner->ask('$client->forceRelease("a")');
+	check($winner->ask(take('lock', 60.0)) > 0, "$what: takes over");
+	wait_until(fn () => !$loser->ask('$lock->isHeld()'), "$what: the loss is noticed");
+	same(false, $loser->ask('$lock->release()'), "$what: the loser releases nothing");
+	check($winner->ask('$client->inspect("a")["remaining"]') > 2.0, "$what: the new lease is not shortened");
+	same(true, $winner->ask('$lock->release()'), "$what: the winner still had it");
+}
+
+/** @param ?RespConnection $master where waiters queue; a quorum has no queue */
+function check_fleet(string $where, string $dsn, ?RespConnection $master, array $versions, array $kinds): void
+{
+	$peers = array_map(fn ($version) => peer($version, $dsn), $versions);
+	$blocked = $master === null ? null : fn () => (int) $master->info('clients')['blocked_clients'];
+	foreach ([[0, 1], [1, 0]] as [$one, $two]) {
+		$what = "$where, {$versions[$one]->name} then {$versions[$two]->name}";
+		foreach ($kinds as $held) {
+			foreach ($kinds as $wanted) {
+				// One name is never both a shared lock and a semaphore.
+				if (!preg_match('/reader.*permit|permit.*reader/', $pair = "$held, $wanted")) {
+					check_exclusion($peers[$one], $peers[$two], $held, $wanted, $blocked, "$what: $pair");
+				}
+			}
+		}
+		foreach (array_intersect($kinds, ['lock', 'permits']) as $kind) {
+			check_transfer($peers[$one], $peers[$two], $kind, $what);
+		}
+		in_array('reader', $kinds, true) && check_upgrade($peers[$one], $peers[$two], $what);
+		in_array('renewing lock', $kinds, true) && check_takeover($peers[$one], $peers[$two], $what);
+	}
+}
+
+[$old, $new] = [Version::lastRelease(), Version::current()];
+$all = array_keys(KINDS);
+
+$server = RedisServer::start();
+check_fleet('one server', $server->dsn(), $server->connect(), [$old, $new], $all);
+check_fleet('one server', $server->dsn(), $server->connect(), [Version::releases()[0], $new], ['lock']);
+foreach ([[$old->onPolyfill(), $new], [$old, $new->onPolyfill()]] as $versions) {
+	check_fleet('one server', $server->dsn(), $server->connect(), $versions, array_diff($all, ['renewing lock']));
+}
+
+$nodes = [RedisServer::start(), RedisServer::start(), RedisServer::start()];
+$quorum = implode(',', array_map(fn ($node) => $node->dsn(), $nodes));
+peer($old, $quorum)->ask('$client->initializeQuorum()');
+check_fleet('quorum', $quorum, null, [$old, $new], ['lock', 'renewing lock', 'set']);
+
+// A busy machine must not cause a failover, which may lose a lock.
+$cluster = new Cluster();
+foreach ($cluster->nodes as $node) {
+	$node->connect()->must('CONFIG', 'SET', 'cluster-node-timeout', 60_000);
+}
+check_fleet('cluster', $cluster->dsn(), $cluster->connect('test:a'), [$old, $new], $all);
+
+$watched = new Watched();
+foreach ($watched->sentinels as $sentinel) {
+	$sentinel->connect()->must('SENTINEL', 'SET', Watched::NAME, 'down-after-milliseconds', 60_000);
+}
+check_fleet('Sentinel', $watched->dsn(), $watched->master()->connect(), [$old, $new], $all);
+finish();

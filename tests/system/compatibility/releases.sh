@@ -1,0 +1,25 @@
+# Sourced after scripts/lib/common.sh: checks out and builds released versions.
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # root and build_root come from common.sh
+
+# Prints "VERSION COMMIT" for each release, oldest first.
+list_releases() { grep '^[0-9]' "$root/tests/system/compatibility/releases"; }
+
+# build_release COMMIT: sets released to a folder with its files and its redislock.so. Exits with 77 in a shallow clone.
+build_release() {
+	if ! git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null; then
+		[ "$(git -C "$root" rev-parse --is-shallow-repository 2>/dev/null)" != false ] || die "there is no commit $1"
+		echo "the last release is not in the history of this clone"
+		exit 77
+	fi
+	released=$build_root/releases/${1:0:7}-php$("$PHP_CONFIG" --vernum)
+	mkdir -p "$released"
+	(
+		flock 6
+		[ ! -e "$released/redislock.so" ] || exit 0
+		GIT_INDEX_FILE=$released.index git -C "$root" read-tree "$1"
+		GIT_INDEX_FILE=$released.index git -C "$root" checkout-index --all --force --prefix="$released/"
+		built=$(env -u REDISLOCK_BUILD "$released/scripts/build" default | tail -n 1)
+		ln "$built" "$released/redislock.so"
+	) 6>"$released.lock"
+}
