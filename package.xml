@@ -9,10 +9,10 @@ database write, it lets the database refuse the write of a worker whose lease is
 <lead>
  <name>the redislock authors</name>
  <user>redislock</user>
- <email>redislock@example.org</email>
+ <email></email>
  <active>yes</active>
 </lead>
-<date>2026-11-30</date>
+<date>2026-12-25</date>
 <time>12:00:00</time>
 <version>
  <release>1.1.0</release>
@@ -24,13 +24,14 @@ database write, it lets the database refuse the write of a worker whose lease is
 </stability>
 <license uri="https://spdx.org/licenses/BSD-3-Clause.html">BSD-3-Clause</license>
 <notes>
-The first version. See CHANGELOG.md.
+See CHANGELOG.md.
 </notes>
 <contents>
  <dir name="/">
   <file name="ARCHITECTURE.md" role="doc"/>
   <file name="CHANGELOG.md" role="doc"/>
   <file name="LICENSE" role="doc"/>
+  <file name="NOTICES" role="doc"/>
   <file name="README.md" role="doc"/>
   <file name="SECURITY.md" role="doc"/>
   <file name="bin/redislock" role="script"><tasks:replace from="@data_dir@" to="data_dir" type="pear-config"/></file>
