@@ -10,8 +10,7 @@ enum { PATIENCE_US = 100 * RL_US_PER_MS };
  */
 static rl_form unawaited_form(rl_connection *connection, const rl_command *command)
 {
-	return rl_connection_outstanding(connection) > 0
-		&& (*rl_connection_known_scripts(connection) & rl_script_bit(command->script)) != 0 ? RL_BY_HASH : RL_BY_TEXT;
+	return rl_connection_is_loading(connection, command->script) ? RL_BY_HASH : RL_BY_TEXT;
 }
 
 void rl_call_send_release(const rl_call *call, rl_connection *connection, const rl_command *command)

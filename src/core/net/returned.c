@@ -47,9 +47,9 @@ static void append(rl_returned **list, rl_endpoint *server, bool asks, bool movi
 
 void rl_returned_add(rl_returned **list, rl_endpoint *answered, rl_slice error, rl_slice copy)
 {
-	/* The first two come from a cluster only. The third one passes where another server can be the master. */
-	static const char *const passing[] = {"TRYAGAIN", "CLUSTERDOWN", "READONLY"};
-	const size_t count = answered->deployment != NULL ? 3 : 2;
+	/* The last one passes only where another server can be the master. */
+	static const char *const passing[] = {"TRYAGAIN", "CLUSTERDOWN", "NOSCRIPT", "READONLY"};
+	const size_t count = answered->deployment != NULL ? 4 : 3;
 	rl_redirection redirection;
 
 	if (copy.data[copy.length - 1] >= TRIES_MAX) {
@@ -107,11 +107,18 @@ static void send(const rl_returned *returned, rl_connection *connection, int64_t
 	rl_connection_keep_release(connection, &command, returned->copy[returned->length - 1] + 1);
 }
 
+/* In another database, or as another user, the release would not find its lock. */
+static bool is_same_login(const rl_endpoint *a, const rl_endpoint *b)
+{
+	return strcmp(a->address, b->address) == 0 && a->database == b->database
+		&& strcmp(a->user == NULL ? "" : a->user, b->user == NULL ? "" : b->user) == 0;
+}
+
 static bool is_due(const rl_returned *returned, const rl_endpoint *server, int64_t moment)
 {
 	const int tries = returned->copy[returned->length - 1];
 
-	if (strcmp(returned->server->address, server->address) == 0) {
+	if (is_same_login(returned->server, server)) {
 		return moment >= returned->returned_at + tries * PAUSE_US;
 	}
 	return returned->server->deployment != NULL && returned->server->deployment == server->deployment

@@ -28,6 +28,7 @@ typedef enum rl_connection_state {
 typedef struct rl_watched_release {
 	int64_t until;                     /* 0: the command is none */
 	int group;
+	unsigned text;                     /* rl_script_bit(), if the command has the text of a script */
 	size_t copy;                       /* where the copy of the command begins in rl_connection.kept, and its length */
 	size_t copy_length;                /* 0: there is none */
 } rl_watched_release;
@@ -63,7 +64,8 @@ struct rl_connection {
 	unsigned char next_command;        /* its place in releases, which begins again after 256 commands */
 	rl_watched_release releases[256];
 	rl_buffer kept;                    /* copies of releases that are outstanding */
-	struct rl_returned **returned;     /* where they go if they are turned away */
+	rl_rejection_handler *on_rejection;
+	void *rejection_context;
 	rl_stats *stats;                   /* that they are counted in; NULL: none */
 	int64_t opened_at;
 	int64_t used_at;
