@@ -22,7 +22,6 @@ final class Connection
 	/** @throws NoAnswer|RespError if it cannot be made, or the log-in is refused */
 	public function __construct(private readonly Dsn $dsn, float $connectTimeout, private readonly float $timeout)
 	{
-		$context = stream_context_create($dsn->context());
 		$problem = '';
 		// What is wrong with a certificate is said in warnings only.
 		set_error_handler(function (int $level, string $text) use (&$problem): bool {
@@ -30,14 +29,14 @@ final class Connection
 			return true;
 		});
 		try {
-			$stream = stream_socket_client(
-				$dsn->stream(),
-				$number,
-				$text,
-				$connectTimeout,
-				STREAM_CLIENT_CONNECT,
-				$context,
-			);
+			// PHP checks one name per handshake.
+			foreach ($dsn->peerNames() as $name) {
+				$context = stream_context_create($dsn->context($name));
+				$stream = stream_socket_client($dsn->stream(), $number, $text, $connectTimeout, STREAM_CLIENT_CONNECT, $context);
+				if ($stream !== false || stripos($problem, 'peer certificate') === false) {
+					break;
+				}
+			}
 		} finally {
 			restore_error_handler();
 		}

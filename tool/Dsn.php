@@ -19,6 +19,7 @@ final class Dsn
 		public readonly int $database,
 		public readonly array $options,
 		private readonly array $seeds = [],
+		private readonly ?string $impliedName = null,
 	) {
 	}
 
@@ -71,13 +72,20 @@ final class Dsn
 	/** The same login at another address, as a cluster or a sentinel names it. */
 	public function at(string $host, int $port): self
 	{
-		$options = $this->options;
-		// Certificates rarely hold addresses, so the name of the DSN is what a certificate must have.
-		if (@inet_pton($host) !== false && @inet_pton($this->host) === false) {
-			$options += ['peer_name' => $this->host];
-		}
+		// Certificates rarely hold addresses, so the name of the DSN is accepted too.
+		$name = $this->impliedName ?? (@inet_pton($this->host) === false ? $this->host : null);
+		$name = @inet_pton($host) === false ? null : $name;
 		$scheme = $this->scheme === 'unix' ? 'redis' : $this->scheme;
-		return new self($scheme, $host, $port, $this->user, $this->password, $this->database, $options, $this->seeds);
+		return new self($scheme, $host, $port, $this->user, $this->password, $this->database, $this->options, $this->seeds, $name);
+	}
+
+	/** @return non-empty-list<string> the server's certificate must be for one of these */
+	public function peerNames(): array
+	{
+		if (isset($this->options['peer_name'])) {
+			return [$this->options['peer_name']];
+		}
+		return $this->impliedName === null ? [$this->host] : [$this->impliedName, $this->host];
 	}
 
 	/** The nodes of a cluster that the DSN names; one for a server alone. @return non-empty-list<self> */
@@ -118,7 +126,7 @@ final class Dsn
 	}
 
 	/** What PHP must know of TLS: the same options as the extension has, and the host name is verified. */
-	public function context(): array
+	public function context(string $peerName): array
 	{
 		if ($this->scheme !== 'rediss') {
 			return [];
@@ -127,8 +135,8 @@ final class Dsn
 		return ['ssl' => [
 			'verify_peer' => $verify,
 			'verify_peer_name' => $verify,
-			'peer_name' => $this->options['peer_name'] ?? $this->host,
-			'SNI_enabled' => @inet_pton($this->host) === false || isset($this->options['peer_name']),
+			'peer_name' => $peerName,
+			'SNI_enabled' => @inet_pton($peerName) === false,
 		] + array_filter([
 			'cafile' => $this->options['cafile'] ?? null,
 			'capath' => $this->options['capath'] ?? null,

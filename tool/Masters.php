@@ -265,10 +265,12 @@ final class Masters
 	/** @param string $host as a server names it: empty means its own */
 	private function at(Node $node, string $host, int $port): Node
 	{
-		if ($host === '' && $node->dsn->scheme === 'unix') {
+		if ($port === 0) {
+			// It listens on its socket file only.
 			return $node;
 		}
-		return $this->known($this->given[0]->dsn->at($host === '' ? $node->dsn->host : $host, $port));
+		$own = $node->dsn->scheme === 'unix' ? '127.0.0.1' : $node->dsn->host;
+		return $this->known($this->given[0]->dsn->at($host === '' ? $own : $host, $port));
 	}
 
 	private function known(Dsn $dsn): Node

@@ -307,7 +307,7 @@ rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redi
 		return rl_masters_route(masters, redirection->slot, moment);
 	}
 	known = masters->server_count;
-	place = rl_masters_place(masters, redirection->host[0] == '\0' ? answered->host : redirection->host, redirection->port);
+	place = rl_masters_place(masters, redirection->host[0] == '\0' ? rl_endpoint_tcp_host(answered) : redirection->host, redirection->port);
 	if (place < 0) {
 		return NULL;
 	}

@@ -84,7 +84,7 @@ static bool next_range(rl_slice *rest, int *first, int *last, int *nodes)
 
 static bool is(const rl_endpoint *endpoint, const node *node, const rl_endpoint *answered)
 {
-	return endpoint->port == node->port && strcmp(endpoint->host, node->host[0] == '\0' ? answered->host : node->host) == 0;
+	return endpoint->port == node->port && strcmp(endpoint->host, node->host[0] == '\0' ? rl_endpoint_tcp_host(answered) : node->host) == 0;
 }
 
 /*
@@ -163,7 +163,7 @@ bool rl_masters_learn(rl_masters *masters, const rl_reply *reply, const rl_endpo
 				return true;
 			}
 			place = node.port == 0 ? -1
-				: rl_masters_place(masters, node.host[0] == '\0' ? answered->host : node.host, node.port);
+				: rl_masters_place(masters, node.host[0] == '\0' ? rl_endpoint_tcp_host(answered) : node.host, node.port);
 			if (place >= 0) {
 				memcpy(masters->servers[place].id, node.id, sizeof(node.id));
 			}

@@ -178,8 +178,6 @@ static bool check_together(const rl_endpoint *endpoint, rl_error *error)
 		problem = "sentinel_user and sentinel_password need sentinel, the name of the master";
 	} else if (endpoint->sentinel_user != NULL && endpoint->sentinel_password == NULL) {
 		problem = "sentinel_user needs sentinel_password";
-	} else if (endpoint->sentinel == NULL && endpoint->seed_count > 0 && endpoint->database > 0) {
-		problem = "seed names another node of a cluster, and a cluster has no databases";
 	}
 	if (problem != NULL) {
 		rl_error_set(error, RL_INVALID, "DSN: the options %s", problem);

@@ -80,8 +80,8 @@ bool rl_endpoint_describe(rl_endpoint *endpoint)
 			endpoint->sentinel == NULL ? "" : "?sentinel=", or_empty(endpoint->sentinel));
 	}
 	/* Lengths before the texts: two different endpoints can never have the same identity. */
-	snprintf(head, sizeof(head), "%d %d %d %d %d", (int) endpoint->kind, endpoint->port, endpoint->database,
-		endpoint->verify_peer, endpoint->password != NULL);
+	snprintf(head, sizeof(head), "%d %d %d %d %d %d", (int) endpoint->kind, endpoint->port, endpoint->database,
+		endpoint->verify_peer, endpoint->peer_name_implied, endpoint->password != NULL);
 	fine = rl_buffer_append(&identity, head, strlen(head));
 	for (size_t i = 0; fine && i < sizeof(texts) / sizeof(texts[0]); i++) {
 		fine = append_with_length(&identity, texts[i]);
@@ -125,11 +125,14 @@ static rl_endpoint *copy_settings(const rl_endpoint *endpoint, const char *host,
 	if (other == NULL) {
 		return NULL;
 	}
-	if (peer_name == NULL && endpoint->sentinel == NULL && is_address(host) && !is_address(endpoint->host)) {
-		peer_name = endpoint->host;
+	if (endpoint->peer_name_implied || (endpoint->kind == RL_ENDPOINT_TLS && peer_name == NULL
+			&& endpoint->sentinel == NULL && rl_endpoint_is_named(endpoint))) {
+		other->peer_name_implied = is_address(host);
+		peer_name = !other->peer_name_implied ? NULL : peer_name != NULL ? peer_name : endpoint->host;
 	}
 	other->references = 1;
-	other->kind = endpoint->kind;
+	/* A node that was reached by its socket file announces TCP addresses. */
+	other->kind = endpoint->kind == RL_ENDPOINT_UNIX && strcmp(host, endpoint->host) != 0 ? RL_ENDPOINT_TCP : endpoint->kind;
 	other->port = port;
 	other->connect_timeout_us = endpoint->connect_timeout_us;
 	other->timeout_us = endpoint->timeout_us;
@@ -247,6 +250,16 @@ bool rl_endpoint_complete_seeds(rl_endpoint *endpoint)
 		}
 	}
 	return true;
+}
+
+bool rl_endpoint_is_named(const rl_endpoint *endpoint)
+{
+	return endpoint->kind != RL_ENDPOINT_UNIX && !is_address(endpoint->host);
+}
+
+const char *rl_endpoint_tcp_host(const rl_endpoint *endpoint)
+{
+	return endpoint->kind == RL_ENDPOINT_UNIX ? "127.0.0.1" : endpoint->host;
 }
 
 const char *rl_endpoint_hint(const rl_endpoint *endpoint)

@@ -22,6 +22,11 @@ bool rl_redirection_read(rl_slice reply, rl_redirection *redirection)
 	}
 	*colon = '\0';
 	redirection->port = atoi(colon + 1);
+	/* Some proxies add them. */
+	if (address[1] == '[' && colon[-1] == ']') {
+		colon[-1] = '\0';
+		address++;
+	}
 	snprintf(redirection->host, sizeof(redirection->host), "%s", address + 1);
 	return redirection->port > 0 && redirection->port <= 65535;
 }
@@ -30,5 +35,5 @@ rl_endpoint *rl_redirection_endpoint(const rl_redirection *redirection, const rl
 {
 	bool elsewhere = redirection->host[0] != '\0' && strcmp(redirection->host, "?") != 0;
 
-	return rl_endpoint_at(answered, elsewhere ? redirection->host : answered->host, redirection->port);
+	return rl_endpoint_at(answered, elsewhere ? redirection->host : rl_endpoint_tcp_host(answered), redirection->port);
 }

@@ -41,6 +41,7 @@ typedef struct rl_endpoint {
 	char *cert;
 	char *key;
 	char *peer_name;
+	bool peer_name_implied;       /* it is only the host of the DSN: a certificate for this IP address is valid too */
 	bool verify_peer;
 	int replicas;                 /* how many of them must have a lock before it counts */
 	char *sentinel;               /* the name of the master, where the host is a sentinel; NULL: it is a data server */
@@ -78,12 +79,18 @@ bool rl_endpoint_complete_seeds(rl_endpoint *endpoint);
 
 /*
  * The same log-in and settings for another server. With TLS, a server that is only known by its IP address has to prove
- * the name of the first one. NULL: no memory.
+ * that address or the name of the first one. NULL: no memory.
  */
 rl_endpoint *rl_endpoint_at(const rl_endpoint *endpoint, const char *host, int port);
 
 /* The same again, for another thread. NULL: no memory. */
 rl_endpoint *rl_endpoint_copy(const rl_endpoint *endpoint);
+
+/* Whether the host is a name, which can lead to another machine from one connection to the next. */
+bool rl_endpoint_is_named(const rl_endpoint *endpoint);
+
+/* The host to use where a reply of this server names none. */
+const char *rl_endpoint_tcp_host(const rl_endpoint *endpoint);
 
 /* What to add to a message that says that no connection came about. */
 const char *rl_endpoint_hint(const rl_endpoint *endpoint);

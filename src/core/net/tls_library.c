@@ -64,6 +64,7 @@
 	F(SSL_CTX *, SSL_get_SSL_CTX, (const SSL *a), (a)) \
 	F(int, SSL_get_error, (const SSL *a, int b), (a, b)) \
 	F(void *, SSL_get_ex_data, (const SSL *a, int b), (a, b)) \
+	F(int, SSL_get_ex_data_X509_STORE_CTX_idx, (void), ()) \
 	F(STACK_OF(X509) *, SSL_get_peer_cert_chain, (const SSL *a), (a)) \
 	F(long, SSL_get_verify_result, (const SSL *a), (a)) \
 	F(SSL *, SSL_new, (SSL_CTX *a), (a)) \
@@ -74,11 +75,17 @@
 	F(int, SSL_set_ex_data, (SSL *a, int b, void *c), (a, b, c)) \
 	F(int, SSL_set_session, (SSL *a, SSL_SESSION *b), (a, b)) \
 	F(void, SSL_set_shutdown, (SSL *a, int b), (a, b)) \
+	F(void, SSL_set_verify, (SSL *a, int b, SSL_verify_cb c), (a, b, c)) \
 	F(int, SSL_version, (const SSL *a), (a)) \
 	F(int, SSL_write_ex, (SSL *a, const void *b, size_t c, size_t *d), (a, b, c, d)) \
 	F(const SSL_METHOD *, TLS_client_method, (void), ()) \
+	F(X509 *, X509_STORE_CTX_get0_cert, (const X509_STORE_CTX *a), (a)) \
+	F(int, X509_STORE_CTX_get_error, (const X509_STORE_CTX *a), (a)) \
+	F(void *, X509_STORE_CTX_get_ex_data, (const X509_STORE_CTX *a, int b), (a, b)) \
+	F(void, X509_STORE_CTX_set_error, (X509_STORE_CTX *a, int b), (a, b)) \
 	F(int, X509_VERIFY_PARAM_set1_host, (X509_VERIFY_PARAM *a, const char *b, size_t c), (a, b, c)) \
 	F(int, X509_VERIFY_PARAM_set1_ip_asc, (X509_VERIFY_PARAM *a, const char *b), (a, b)) \
+	F(int, X509_check_ip_asc, (X509 *a, const char *b, unsigned int c), (a, b, c)) \
 	F(int, X509_cmp_current_time, (const ASN1_TIME *a), (a)) \
 	F(const ASN1_TIME *, X509_get0_notAfter, (const X509 *a), (a)) \
 	F(const char *, X509_get_default_cert_dir, (void), ()) \

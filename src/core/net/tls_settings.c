@@ -182,6 +182,7 @@ typedef struct resumable {
 	struct resumable *next;   /* the newest first */
 	SSL_SESSION *session;     /* NULL: it is used up, or refused */
 	bool refused;             /* the server ends a connection that names a session */
+	bool name_implied;        /* see rl_endpoint.peer_name_implied */
 	char server[];            /* its address, a NUL, and its peer_name */
 } resumable;
 
@@ -368,6 +369,7 @@ static const char *peer_name(const rl_endpoint *endpoint)
 static resumable **find_session(resumable **link, const rl_endpoint *endpoint)
 {
 	while (*link != NULL && (strcmp((*link)->server, endpoint->address) != 0
+			|| (*link)->name_implied != endpoint->peer_name_implied
 			|| strcmp((*link)->server + strlen((*link)->server) + 1, peer_name(endpoint)) != 0)) {
 		link = &(*link)->next;
 	}
@@ -387,6 +389,7 @@ bool rl_tls_session_keep(const SSL_CTX *settings, const rl_endpoint *endpoint, S
 			drop_session(old);
 		}
 		*made = (resumable) {.next = *first, .session = session, .refused = session == NULL};
+		made->name_implied = endpoint->peer_name_implied;
 		memcpy(made->server, endpoint->address, address);
 		memcpy(made->server + address, peer_name(endpoint), name);
 		*first = made;

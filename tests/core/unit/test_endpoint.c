@@ -582,7 +582,6 @@ static void sentinels(void **state)
 	refuse_with("redis://s1?sentinel_password=x", "need sentinel, the name of the master");
 	refuse_with("redis://s1?sentinel=m&sentinel_user=x", "sentinel_user needs sentinel_password");
 	refuse_with("redis://s1?sentinel=", "the option sentinel is empty");
-	refuse_with("redis://s1/1?seed=b", "a cluster has no databases");
 	refuse_with("redis://s1?seed=b:0", "the port must be");
 	refuse_with("redis://s1?replicas=-1", "a whole number from 0 to 100");
 	refuse_with("unix:///s?seed=b", "unknown option");
