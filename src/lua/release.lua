@@ -1,7 +1,7 @@
 -- release: gives the lock back, if the token holds it.
 --
--- KEYS  lock, fence, wake list, wait flag; or only the lock, while its slot moves to another node of a cluster. Then nobody
---       is woken, and waiters find the free lock by themselves
+-- KEYS  lock, fence, wake list, wait flag; or only the lock (and the fence, to compare it), while its slot moves to another
+--       node of a cluster. Then nobody is woken, and waiters find the free lock by themselves
 -- ARGV  1 token
 --       2 the holder's fence; default: do not compare. Where others may use the token, a late duplicate must not free a
 --         later acquisition. A random token is never used twice
@@ -27,7 +27,11 @@ if ours and fence ~= '' then
 		or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
 end
 if ours then
-	hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
+	if KEYS[4] then
+		hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
+	else
+		redis.call('DEL', KEYS[1])
+	end
 	return 1
 end
 -- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.

@@ -917,10 +917,20 @@ redis.call('DEL', lock)
 end
 end
 local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)
+local migrating = #KEYS == 2
+holders = holders or KEYS[2]
 local state = redis.call('GET', lock)
 local free = 0
 if state and string.sub(state, 1, 7) == 'shared:' then
+local before = migrating and redis.call('ZCARD', holders)
 free = redis.call('ZREM', holders, permits(ARGV[1], tonumber(ARGV[2])))
+if free > 0 and free == before then
+redis.call('DEL', lock)
+return 1
+end
+elseif state == ARGV[1] and migrating then
+redis.call('DEL', lock)
+return 1
 elseif state == ARGV[1] then
 hand_over(lock, fence_key, wake, wait)
 return 1
@@ -930,7 +940,7 @@ redis.call('PEXPIRE', lock, 0, 'GT')
 return {0, ''}
 end
 local last = redis.call('ZRANGE', holders, -1, -1, 'WITHSCORES')[2]
-if redis.call('EXISTS', wait, board) == 0 then
+if migrating or redis.call('EXISTS', wait, board) == 0 then
 if last then
 redis.call('PEXPIREAT', lock, last)
 else
@@ -1292,7 +1302,11 @@ ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]
 or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
 end
 if ours then
+if KEYS[4] then
 hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
+else
+redis.call('DEL', KEYS[1])
+end
 return 1
 end
 redis.call('PEXPIRE', KEYS[1], 0, 'GT')

@@ -150,11 +150,19 @@ bool rl_command_write(const rl_command *command, rl_form form, rl_buffer *buffer
 
 bool rl_command_reduce(const rl_command *command, rl_command *reduced)
 {
-	if (command->script != rl_script_get(RL_SCRIPT_RELEASE) || command->key_count == 1 || command->argument_count != 1) {
+	enum { HOLDERS_KEY = 4 };
+	const bool permits = command->script == rl_script_get(RL_SCRIPT_PERMIT_RELEASE);
+	/* The second key holds the permits, or the fence if the release has one to compare. */
+	const int needed = permits || command->argument_count > 1 ? 2 : 1;
+
+	if ((!permits && command->script != rl_script_get(RL_SCRIPT_RELEASE)) || command->key_count <= needed) {
 		return false;
 	}
 	*reduced = *command;
-	reduced->key_count = 1;
+	reduced->key_count = needed;
+	if (permits) {
+		reduced->keys[1] = command->keys[HOLDERS_KEY];
+	}
 	return true;
 }
 

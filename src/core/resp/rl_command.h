@@ -66,8 +66,8 @@ bool rl_command_write(const rl_command *command, rl_form form, rl_buffer *buffer
 
 /*
  * While a slot moves, some keys of a lock are on one node and some on the other, and a command that names several is
- * refused. Makes a release that names only the key of the lock; waiters then find the free lock by themselves. False:
- * the command is no release, or one that has to compare the fence, which is another key.
+ * refused. Makes a release that names only the keys that exist while the lock is held; waiters then find the free lock
+ * by themselves. False: the command is no release, or is reduced already.
  */
 bool rl_command_reduce(const rl_command *command, rl_command *reduced);
 

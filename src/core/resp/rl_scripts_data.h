@@ -819,8 +819,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_RELEASE] = {
 		"permit_release",
-		"45cbd66539a09e578b7b1954c3375acbb0828bbb",
-		5983,
+		"b88316a0f5639ae233ac4562e12675a7cd046c94",
+		6261,
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -967,10 +967,20 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"end\n"
 		"local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)\n"
+		"local migrating = #KEYS == 2\n"
+		"holders = holders or KEYS[2]\n"
 		"local state = redis.call('GET', lock)\n"
 		"local free = 0\n"
 		"if state and string.sub(state, 1, 7) == 'shared:' then\n"
+		"local before = migrating and redis.call('ZCARD', holders)\n"
 		"free = redis.call('ZREM', holders, permits(ARGV[1], tonumber(ARGV[2])))\n"
+		"if free > 0 and free == before then\n"
+		"redis.call('DEL', lock)\n"
+		"return 1\n"
+		"end\n"
+		"elseif state == ARGV[1] and migrating then\n"
+		"redis.call('DEL', lock)\n"
+		"return 1\n"
 		"elseif state == ARGV[1] then\n"
 		"hand_over(lock, fence_key, wake, wait)\n"
 		"return 1\n"
@@ -980,7 +990,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"return {0, ''}\n"
 		"end\n"
 		"local last = redis.call('ZRANGE', holders, -1, -1, 'WITHSCORES')[2]\n"
-		"if redis.call('EXISTS', wait, board) == 0 then\n"
+		"if migrating or redis.call('EXISTS', wait, board) == 0 then\n"
 		"if last then\n"
 		"redis.call('PEXPIREAT', lock, last)\n"
 		"else\n"
@@ -1548,8 +1558,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RELEASE] = {
 		"release",
-		"66a0c93a2707da0cead848fcea7894aede93c098",
-		1469,
+		"e20c8adf6dc6228c37b1940e7434eeaca5252910",
+		1521,
 		"local ours = redis.call('GET', KEYS[1]) == ARGV[1]\n"
 		"local fence = ARGV[2] or ''\n"
 		"if ours and fence == '' and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then\n"
@@ -1590,7 +1600,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))\n"
 		"end\n"
 		"if ours then\n"
+		"if KEYS[4] then\n"
 		"hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])\n"
+		"else\n"
+		"redis.call('DEL', KEYS[1])\n"
+		"end\n"
 		"return 1\n"
 		"end\n"
 		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
