@@ -84,19 +84,25 @@ See CHANGELOG.md.
   <file name="src/core/base/thread.c" role="src"/>
   <file name="src/core/call/call.c" role="src"/>
   <file name="src/core/call/client.c" role="src"/>
+  <file name="src/core/call/discovery.c" role="src"/>
   <file name="src/core/call/exchange.c" role="src"/>
+  <file name="src/core/call/failover.c" role="src"/>
   <file name="src/core/call/masters.c" role="src"/>
   <file name="src/core/call/masters_merge.c" role="src"/>
   <file name="src/core/call/outages.c" role="src"/>
+  <file name="src/core/call/prelude.c" role="src"/>
   <file name="src/core/call/retry.c" role="src"/>
   <file name="src/core/call/rl_call.h" role="src"/>
   <file name="src/core/call/rl_call_private.h" role="src"/>
   <file name="src/core/call/rl_client.h" role="src"/>
+  <file name="src/core/call/rl_discovery.h" role="src"/>
   <file name="src/core/call/rl_masters.h" role="src"/>
   <file name="src/core/call/rl_masters_private.h" role="src"/>
   <file name="src/core/call/rl_outages.h" role="src"/>
+  <file name="src/core/call/rl_prelude.h" role="src"/>
   <file name="src/core/call/rl_runtime.h" role="src"/>
   <file name="src/core/call/rl_sentinels.h" role="src"/>
+  <file name="src/core/call/routes.c" role="src"/>
   <file name="src/core/call/sentinels.c" role="src"/>
   <file name="src/core/call/slots.c" role="src"/>
   <file name="src/core/call/unawaited.c" role="src"/>
@@ -253,6 +259,7 @@ See CHANGELOG.md.
   <file name="tests/php/arguments/wait.phpt" role="test"/>
   <file name="tests/php/autorelease/end_of_process.phpt" role="test"/>
   <file name="tests/php/autorelease/many.phpt" role="test"/>
+  <file name="tests/php/autorelease/scripts_evicted.phpt" role="test"/>
   <file name="tests/php/autorelease/server_gone.phpt" role="test"/>
   <file name="tests/php/autorelease/server_pauses.phpt" role="test"/>
   <file name="tests/php/autorelease/unset.phpt" role="test"/>
@@ -275,13 +282,16 @@ See CHANGELOG.md.
   <file name="tests/php/client/reconnect.phpt" role="test"/>
   <file name="tests/php/client/tls_missing.phpt" role="test"/>
   <file name="tests/php/cluster/addresses.phpt" role="test"/>
+  <file name="tests/php/cluster/databases.phpt" role="test"/>
   <file name="tests/php/cluster/end_of_request.phpt" role="test"/>
   <file name="tests/php/cluster/failover.phpt" role="test"/>
   <file name="tests/php/cluster/mistakes.phpt" role="test"/>
   <file name="tests/php/cluster/moving.phpt" role="test"/>
+  <file name="tests/php/cluster/new_addresses.phpt" role="test"/>
   <file name="tests/php/cluster/open_slot.phpt" role="test"/>
   <file name="tests/php/cluster/questions.phpt" role="test"/>
   <file name="tests/php/cluster/replicas.phpt" role="test"/>
+  <file name="tests/php/cluster/slow_migration.phpt" role="test"/>
   <file name="tests/php/cluster/uses.phpt" role="test"/>
   <file name="tests/php/cluster/waiters.phpt" role="test"/>
   <file name="tests/php/endurance/cycles.phpt" role="test"/>
@@ -490,6 +500,7 @@ See CHANGELOG.md.
   <file name="tests/php/secrets/phpinfo.phpt" role="test"/>
   <file name="tests/php/secrets/token.phpt" role="test"/>
   <file name="tests/php/sentinel/failover.phpt" role="test"/>
+  <file name="tests/php/sentinel/stale_master.phpt" role="test"/>
   <file name="tests/php/sentinel/uses.phpt" role="test"/>
   <file name="tests/php/synchronized/from_callbacks.phpt" role="test"/>
   <file name="tests/php/synchronized/lost.phpt" role="test"/>

@@ -126,11 +126,12 @@ final class Dsn
 	}
 
 	/** What PHP must know of TLS: the same options as the extension has, and the host name is verified. */
-	public function context(string $peerName): array
+	public function context(?string $peerName = null): array
 	{
 		if ($this->scheme !== 'rediss') {
 			return [];
 		}
+		$peerName ??= $this->peerNames()[0];
 		$verify = !in_array($this->options['verify_peer'] ?? '1', ['0', 'false'], true);
 		return ['ssl' => [
 			'verify_peer' => $verify,

@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool;
 
-/** The names of the keys of a lock, as docs/operations.md describes them. */
+/** The names of the keys of a lock, as docs/internals/keys.md describes them. */
 final class Keys
 {
 	private const MARK = '}:redislock:';

@@ -56,7 +56,7 @@ final class Doctor extends Command
 			CONFIG GET and SCAN it uses the login of --admin-servers. It reads the settings of this PHP, not those of PHP-FPM.
 
 			A problem breaks locks. A warning weakens them. A hint is worth knowing. "unknown" could not be checked.
-			docs/operations.md explains each finding by its id.
+			docs/troubleshooting.md explains each finding by its id.
 			TEXT;
 	}
 

@@ -5,7 +5,7 @@ namespace RedisLock\Tool\Doctor;
 
 use RedisLock\Tool\NoAnswer;
 
-/** One thing that doctor has to say. docs/operations.md has an entry for each id. */
+/** One thing that doctor has to say. docs/troubleshooting.md has an entry for each id. */
 final class Finding
 {
 	/**

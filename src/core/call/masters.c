@@ -9,15 +9,6 @@
 enum {
 	/* How many deployments a thread remembers that no client uses now. */
 	KNOWN_MAX = 8,
-	/* So long others are asked before a server that failed. */
-	AVOID_US = 700 * RL_US_PER_MS,
-	/*
-	 * One that was silent is not asked again for this share of the timeout, whatever the others say: they need a while to
-	 * notice. Of a call without a wait, that leaves time to try it once more.
-	 */
-	SPARE_PERCENT = 70,
-	/* And it is asked last where another one is for so long. */
-	DISTRUST_US = 10 * RL_US_PER_S,
 	ASK_EVERY_US = 1 * RL_US_PER_S,
 	/* Also if nothing seems to have changed: a node that has left says nothing. */
 	REFRESH_US = 10 * RL_US_PER_S,
@@ -81,6 +72,16 @@ int rl_masters_place(rl_masters *masters, const char *host, int port)
 	return masters->server_count++;
 }
 
+rl_server *rl_masters_entry(const rl_masters *masters, const rl_endpoint *endpoint)
+{
+	for (int i = 0; i < masters->server_count; i++) {
+		if (strcmp(masters->servers[i].endpoint->address, endpoint->address) == 0) {
+			return &masters->servers[i];
+		}
+	}
+	return NULL;
+}
+
 /* Drops what nobody uses, the longest unused first. */
 static void limit_known(rl_masters **known)
 {
@@ -109,11 +110,31 @@ static void remember(rl_masters *masters)
 	}
 }
 
-/* From now on this is a cluster. False: no memory. */
+/* False: no memory. */
+static bool add_seed(rl_masters *masters, const rl_endpoint *seed)
+{
+	const int place = rl_masters_place(masters, seed->host, seed->port);
+
+	if (place >= 0) {
+		masters->servers[place].in_dsn = true;
+		masters->servers[place].listed = false;
+	}
+	return place >= 0;
+}
+
+/* From now on this is a cluster. False: no memory, or it is behind sentinels. */
 static bool become_cluster(rl_masters *masters)
 {
 	if (masters->owners != NULL) {
 		return true;
+	}
+	if (masters->dsn->sentinel != NULL || !add_seed(masters, masters->dsn)) {
+		return false;
+	}
+	for (int i = 1; i < masters->dsn->seed_count; i++) {
+		if (!add_seed(masters, masters->dsn->seeds[i])) {
+			return false;
+		}
 	}
 	masters->owners = calloc(RL_SLOTS, sizeof(*masters->owners));
 	if (masters->owners == NULL) {
@@ -152,12 +173,10 @@ rl_masters *rl_masters_find(rl_masters **known, rl_endpoint *dsn)
 		remember(masters);
 		return masters;
 	}
-	for (int i = 0; i < dsn->seed_count; i++) {
-		if (rl_masters_place(masters, dsn->seeds[i]->host, dsn->seeds[i]->port) < 0 || !become_cluster(masters)) {
-			rl_masters_release(masters);
-			return NULL;
-		}
-		masters->servers[masters->server_count - 1].in_dsn = masters->supposed = true;
+	masters->supposed = dsn->seed_count > 0;
+	if (masters->supposed && !become_cluster(masters)) {
+		rl_masters_release(masters);
+		return NULL;
 	}
 	return masters;
 }
@@ -266,86 +285,13 @@ rl_endpoint *rl_masters_owner(const rl_masters *masters, int slot)
 	return masters->owners[slot] == 0 ? NULL : masters->servers[masters->owners[slot] - 1].endpoint;
 }
 
-rl_endpoint *rl_masters_route(rl_masters *masters, int slot, int64_t moment)
-{
-	const int owner = masters->owners == NULL ? 0 : masters->owners[slot];
-	const rl_server *best = owner > 0 ? &masters->servers[owner - 1] : NULL;
-	int best_rank = 0;
-
-	if (masters->dsn->sentinel != NULL) {
-		return masters->master;
-	}
-	if (best != NULL && moment >= best->avoided_until) {
-		return best->endpoint;
-	}
-	/* Beginning anywhere, so that not all processes ask the same one. */
-	for (int i = 0; i < masters->server_count; i++) {
-		const rl_server *other = &masters->servers[(moment + i) % masters->server_count];
-		int rank = (moment >= other->avoided_until) + (moment >= other->distrusted_until) + other->listed;
-
-		/* A node that has left may belong to others by now. */
-		if ((other->listed || other->in_dsn) && (best == NULL || rank > best_rank)) {
-			best = other;
-			best_rank = rank;
-		}
-	}
-	return best == NULL ? masters->dsn : best->endpoint;
-}
-
-rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redirection, const rl_endpoint *answered,
-	int64_t moment)
-{
-	int known, place, owner;
-
-	if (redirection->slot >= RL_SLOTS || !become_cluster(masters)) {
-		return NULL;
-	}
-	masters->changed = true;
-	if (strcmp(redirection->host, "?") == 0) {
-		/* Only CLUSTER SLOTS knows more. */
-		masters->ask_at = 0;
-		return rl_masters_route(masters, redirection->slot, moment);
-	}
-	known = masters->server_count;
-	place = rl_masters_place(masters, redirection->host[0] == '\0' ? rl_endpoint_tcp_host(answered) : redirection->host, redirection->port);
-	if (place < 0) {
-		return NULL;
-	}
-	if (place == known) {
-		/* It should tell at once whether it is in our cluster. */
-		masters->ask_at = 0;
-	}
-	/* Only the owner of a slot says ASK. */
-	owner = redirection->asks ? rl_masters_place(masters, answered->host, answered->port) : place;
-	masters->owners[redirection->slot] = (uint16_t) (owner + 1);
-	rl_masters_revise(masters);
-	if (moment < masters->servers[place].spared_until) {
-		return NULL;
-	}
-	masters->servers[place].avoided_until = 0;
-	return masters->servers[place].endpoint;
-}
-
-void rl_masters_failed(rl_masters *masters, const rl_endpoint *endpoint, int64_t silent_us, int64_t moment)
-{
-	masters->changed = true;
-	masters->master = NULL;
-	for (int i = 0; i < masters->server_count; i++) {
-		if (masters->servers[i].endpoint == endpoint) {
-			masters->servers[i].avoided_until = moment + AVOID_US;
-			if (silent_us > 0) {
-				masters->servers[i].spared_until = moment + rl_clock_earlier(AVOID_US, silent_us * SPARE_PERCENT / 100);
-				masters->servers[i].distrusted_until = moment + DISTRUST_US;
-			}
-		}
-	}
-}
-
 bool rl_masters_want_slots(rl_masters *masters, int64_t moment)
 {
-	if (moment < masters->ask_at + (masters->changed ? 0 : REFRESH_US)) {
+	if (moment < masters->ask_at + (masters->changed ? 0 : REFRESH_US)
+			|| moment < masters->table_asked_at + masters->table_pause_us) {
 		return false;
 	}
+	masters->table_asked_at = moment;
 	masters->ask_at = moment + ASK_EVERY_US;
 	return true;
 }

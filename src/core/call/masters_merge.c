@@ -28,6 +28,10 @@ static bool merge_cluster(rl_masters *into, const rl_masters *from, bool newer)
 			into->owners[slot] = owners[from->owners[slot]];
 		}
 	}
+	if (newer) {
+		into->table_pause_us = from->table_pause_us;
+		into->table_asked_at = from->table_asked_at;
+	}
 	into->supposed = into->supposed && from->supposed;
 	free(owners);
 	return true;
@@ -55,6 +59,7 @@ void rl_masters_merge(rl_masters *into, const rl_masters *from)
 	if (from->owners != NULL) {
 		merged = merge_cluster(into, from, newer);
 	} else if (newer && from->last_master != NULL) {
+		into->lookup_us = from->lookup_us;
 		merged = merge_master(into, from->last_master);
 	}
 	if (merged) {

@@ -1,6 +1,7 @@
 /*
- * What the files of a call share, and nobody else: call.c (its budget, and a connection for it), exchange.c (a command
- * and its answer), retry.c (sending again) and unawaited.c (commands whose answer nobody waits for).
+ * What the files of a call share, and nobody else: call.c (its budget), failover.c (a connection to the current master),
+ * exchange.c (a command and its answer), retry.c (sending again) and unawaited.c (commands whose answer nobody waits
+ * for).
  */
 #ifndef RL_CALL_PRIVATE_H
 #define RL_CALL_PRIVATE_H
@@ -30,18 +31,25 @@ static inline int64_t rl_call_now(const rl_call *call)
 	return rl_runtime_now(call->runtime);
 }
 
-/*
- * How long the server that is asked now has for an answer, of a timeout. A node of a cluster that has let this call down
- * before gets less: it may have been replaced meanwhile, and only the other nodes know.
- */
-static inline int64_t rl_call_patience(const rl_call *call, int64_t timeout_us)
+/* Whether the call can send: one that waits for no answer does not wait for that to the log-in either. */
+static inline bool rl_call_can_send(const rl_call *call, const rl_connection *connection)
 {
-	return call->failed == call->server && rl_masters_can_change(call->client->masters) ? timeout_us / 5 : timeout_us;
+	return call->in_passing ? rl_connection_can_send(connection) : rl_connection_is_ready(connection);
 }
 
 /* Waits for a reply, or with reply NULL until the connection can send. moment: now, which the caller has asked for. */
 rl_waited rl_call_wait_for(rl_call *call, rl_connection *connection, const rl_reply **reply, int64_t moment,
 	int64_t until);
+
+/* The same, but it times out early when the sentinels or other nodes say that the lock has a new master. */
+rl_waited rl_call_wait_for_master(rl_call *call, rl_connection *connection, const rl_reply **reply, int64_t moment,
+	int64_t until);
+
+/* Whether call->error may come from an unrelated server that has the address of a former master. */
+bool rl_call_is_denied(const rl_call *call);
+
+/* Sends a WAIT that the server will answer before `until`. */
+void rl_call_send_wait(rl_connection *connection, int replicas, int64_t moment, int64_t until);
 
 /* Ends an exchange of which nothing was sent. */
 void rl_call_end_unsent(rl_call *call, rl_connection *connection, rl_exchange *exchange, rl_waited how);

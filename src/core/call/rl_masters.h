@@ -2,6 +2,9 @@
  * Where the masters are, as far as it is known: which server of a cluster has which slot, learned from redirections and
  * from CLUSTER SLOTS; or the one behind sentinels. All clients of a thread with the same DSN share it, also in later
  * requests.
+ *
+ * All of it is a cache. The DSN is never forgotten, and every failure leads back to it, so that a process that has run for
+ * long finds whatever a new one would.
  */
 #ifndef RL_MASTERS_H
 #define RL_MASTERS_H
@@ -31,6 +34,11 @@ typedef struct rl_masters {
 	bool supposed;            /* only the DSN says that this is a cluster: ask before anything is run there */
 	bool changed;             /* since CLUSTER SLOTS was answered */
 	int64_t ask_at;
+	int64_t table_pause_us;   /* added to the time between two CLUSTER SLOTS, if the table is large */
+	int64_t table_asked_at;
+	bool prefers_dsn;         /* the server that failed last is not in the DSN */
+	unsigned turn;            /* rotates among servers that are equally good */
+	int64_t lookup_us;        /* how long the sentinels took to answer when no master was known */
 	uint64_t revision;        /* orders the changes to all maps of the process; 0: nothing was learned yet */
 	uint64_t merged;          /* the revision of the map that was merged into this one last */
 } rl_masters;
@@ -91,6 +99,18 @@ rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redi
 /* The server cannot serve now. silent_us: for so long it was waited for in vain; 0: it, or its machine, has answered. */
 void rl_masters_failed(rl_masters *masters, const rl_endpoint *server, int64_t silent_us, int64_t moment);
 
+/* Something that is no node of this cluster answers at that address. Its slots are unknown from now on. */
+void rl_masters_evict(rl_masters *masters, const rl_endpoint *server);
+
+/* Whether the server has let a timeout pass a short while ago. */
+bool rl_masters_was_silent(const rl_masters *masters, const rl_endpoint *server, int64_t moment);
+
+/*
+ * A node to ask for the slot table while another one is silent: one that the DSN names, or one that the cluster does.
+ * Successive calls take turns. NULL: there is none.
+ */
+rl_endpoint *rl_masters_alternative(rl_masters *masters, const rl_endpoint *silent, bool from_dsn, int64_t moment);
+
 /* The server with that address. NULL: no memory. */
 rl_endpoint *rl_masters_server(rl_masters *masters, rl_slice host, int port);
 
@@ -118,10 +138,19 @@ bool rl_masters_want_sentinels(rl_masters *masters, int64_t moment);
  */
 bool rl_masters_want_slots(rl_masters *masters, int64_t moment);
 
+/* The answer to CLUSTER SLOTS was too large to arrive in time. Redirections have to do for a while. */
+void rl_masters_defer_slots(rl_masters *masters);
+
 /*
  * Reads the answer to CLUSTER SLOTS. What is no such answer changes nothing. False: the server that answered is in another
  * cluster by now, and what it was asked with the same packet means nothing.
  */
 bool rl_masters_learn(rl_masters *masters, const rl_reply *reply, const rl_endpoint *answered);
+
+/* Sends CLUSTER SLOTS. */
+void rl_slots_ask(rl_connection *connection, int64_t moment);
+
+/* Whether this answer to CLUSTER SLOTS says that the server is in no cluster. */
+bool rl_slots_are_disabled(const rl_reply *reply);
 
 #endif

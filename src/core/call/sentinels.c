@@ -7,6 +7,8 @@
 /* How long those that do not answer are waited for. One that works needs far less. */
 enum { PATIENCE_US = 300 * RL_US_PER_MS };
 
+enum { STEP_US = 100 * RL_US_PER_MS };
+
 static void close_question(rl_sentinels *sentinels, int i, bool reusable)
 {
 	rl_pool *pool = sentinels->client->runtime->connections;
@@ -64,6 +66,37 @@ static void read_answer(rl_sentinels *sentinels, int i, const rl_reply *reply)
 	}
 }
 
+static void open_question(rl_sentinels *sentinels, int i, bool fresh, int64_t moment)
+{
+	const rl_masters *masters = sentinels->client->masters;
+	rl_connection *connection = rl_pool_take(sentinels->client->runtime->connections, masters->dsn->seeds[i], fresh);
+	const bool reused = !fresh && connection != NULL && rl_connection_opened_at(connection) < moment;
+
+	sentinels->connections[i] = connection;
+	sentinels->asked[i] = false;
+	sentinels->reopen_at[i] = reused ? moment + rl_sentinels_patience(masters) : 0;
+	sentinels->open += connection != NULL;
+}
+
+/* Only matters while searching: otherwise the whole question ends earlier. */
+static void check_timeouts(rl_sentinels *sentinels, int i, int64_t moment)
+{
+	const rl_client *client = sentinels->client;
+	const rl_connection *connection = sentinels->connections[i];
+
+	if (sentinels->reopen_at[i] != 0) {
+		if (moment >= sentinels->reopen_at[i]) {
+			/* The address may lead to another machine by now. */
+			close_question(sentinels, i, false);
+			open_question(sentinels, i, true, moment);
+		}
+	} else if (moment >= rl_connection_used_at(connection)
+			+ (sentinels->asked[i] ? client->timeout_us : client->connect_timeout_us)) {
+		sentinels->timed_out = true;
+		close_question(sentinels, i, false);
+	}
+}
+
 static void step(rl_sentinels *sentinels, int64_t moment)
 {
 	for (int i = 0; i < sentinels->count; i++) {
@@ -86,6 +119,8 @@ static void step(rl_sentinels *sentinels, int64_t moment)
 			case RL_PENDING:
 				if (!sentinels->asked[i] && rl_connection_is_ready(connection)) {
 					send_question(sentinels, i, moment);
+				} else if (sentinels->searching) {
+					check_timeouts(sentinels, i, moment);
 				}
 				break;
 		}
@@ -112,6 +147,11 @@ static rl_endpoint *leader(const rl_sentinels *sentinels, int *votes)
 	return first;
 }
 
+int64_t rl_sentinels_patience(const rl_masters *masters)
+{
+	return 2 * masters->lookup_us > PATIENCE_US ? 2 * masters->lookup_us : PATIENCE_US;
+}
+
 void rl_sentinels_ask(rl_sentinels *sentinels, const rl_client *client, int64_t moment, int64_t end)
 {
 	const rl_endpoint *dsn = client->endpoint;
@@ -119,10 +159,12 @@ void rl_sentinels_ask(rl_sentinels *sentinels, const rl_client *client, int64_t 
 	memset(sentinels, 0, sizeof(*sentinels));
 	sentinels->client = client;
 	sentinels->count = dsn->seed_count < RL_SENTINELS_MAX ? dsn->seed_count : RL_SENTINELS_MAX;
-	sentinels->until = rl_clock_earlier(moment + PATIENCE_US, end);
+	sentinels->searching = client->masters->master == NULL;
+	sentinels->revision = client->masters->revision;
+	sentinels->started = moment;
+	sentinels->until = sentinels->searching ? end : rl_clock_earlier(moment + rl_sentinels_patience(client->masters), end);
 	for (int i = 0; i < sentinels->count; i++) {
-		sentinels->connections[i] = rl_pool_take(client->runtime->connections, dsn->seeds[i], false);
-		sentinels->open += sentinels->connections[i] != NULL;
+		open_question(sentinels, i, false, moment);
 	}
 	step(sentinels, moment);
 }
@@ -137,36 +179,52 @@ void rl_sentinels_end(rl_sentinels *sentinels, bool reusable)
 	}
 }
 
+bool rl_sentinels_step(rl_sentinels *sentinels, int64_t moment)
+{
+	rl_masters *masters = sentinels->client->masters;
+	int votes;
+
+	step(sentinels, moment);
+	if (leader(sentinels, &votes) != NULL && sentinels->searching) {
+		/* The first answer shows how long the others should need. */
+		sentinels->searching = false;
+		masters->lookup_us = rl_clock_earlier(moment - sentinels->started, sentinels->client->timeout_us / 2);
+		sentinels->until = rl_clock_earlier(sentinels->until, moment + PATIENCE_US);
+	}
+	return votes > sentinels->count / 2 || sentinels->open == 0 || moment >= sentinels->until;
+}
+
+bool rl_sentinels_wait(const rl_sentinels *sentinels, int64_t moment)
+{
+	rl_connection *waiting[RL_SENTINELS_MAX];
+	int count = 0;
+
+	for (int i = 0; i < sentinels->count; i++) {
+		if (sentinels->connections[i] != NULL) {
+			waiting[count++] = sentinels->connections[i];
+		}
+	}
+	return rl_connection_wait(waiting, count, moment, rl_clock_earlier(sentinels->until, moment + STEP_US));
+}
+
 rl_endpoint *rl_sentinels_decide(rl_sentinels *sentinels)
 {
 	const rl_runtime *runtime = sentinels->client->runtime;
+	rl_masters *masters = sentinels->client->masters;
 	rl_endpoint *master;
 	bool late;
 	int votes;
 
-	step(sentinels, rl_runtime_now(runtime));
-	for (;;) {
-		int64_t moment = rl_runtime_now(runtime);
-		rl_connection *waiting[RL_SENTINELS_MAX];
-		int count = 0;
-
-		master = leader(sentinels, &votes);
-		late = moment >= sentinels->until;
-		if (votes > sentinels->count / 2 || sentinels->open == 0 || late) {
-			break;
-		}
-		for (int i = 0; i < sentinels->count; i++) {
-			if (sentinels->connections[i] != NULL) {
-				waiting[count++] = sentinels->connections[i];
-			}
-		}
-		rl_connection_wait(waiting, count, moment, sentinels->until);
-		step(sentinels, rl_runtime_now(runtime));
+	while (!rl_sentinels_step(sentinels, rl_runtime_now(runtime))) {
+		rl_sentinels_wait(sentinels, rl_runtime_now(runtime));
 	}
+	/* If the master has changed since the question, that news is fresher than these answers. */
+	master = masters->revision != sentinels->revision ? masters->last_master : leader(sentinels, &votes);
+	late = rl_runtime_now(runtime) >= sentinels->until;
 	rl_sentinels_end(sentinels, !late);
 	if (master != NULL) {
-		rl_masters_set(sentinels->client->masters, master, runtime->connections);
-	} else if (late) {
+		rl_masters_set(masters, master, runtime->connections);
+	} else if (late || sentinels->timed_out || sentinels->error.status == RL_OK) {
 		rl_error_set(&sentinels->error, RL_CONNECTION, "%s: no sentinel answers", sentinels->client->endpoint->display);
 	}
 	return master;

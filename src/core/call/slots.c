@@ -1,7 +1,12 @@
 /* The answer to CLUSTER SLOTS: which node has which slots. */
 #include "rl_masters_private.h"
 
+#include "../base/rl_clock.h"
+
 #include <stdlib.h>
+
+/* A larger table is expensive for the server and for us, and redirections keep the map right without it. */
+enum { LARGE_TABLE_BYTES = 512 * 1024, LARGE_TABLE_PAUSE_US = 60 * RL_US_PER_S };
 
 /* The next line of a table: "*2" an array of two, ":7" a number, "$text" a text. False: it is of another kind. */
 static bool next_line(rl_slice *rest, char kind, rl_slice *line)
@@ -40,16 +45,30 @@ static bool next_text(rl_slice *rest, char *text, size_t size)
 	return true;
 }
 
+/* Skips so many values of any kind, with all that they contain. */
+static bool skip(rl_slice *rest, int count)
+{
+	for (int64_t left = count; left > 0; left--) {
+		const char kind = rest->length == 0 ? '\0' : rest->data[0];
+		rl_slice line;
+
+		if (!next_line(rest, kind, &line)) {
+			return false;
+		}
+		left += kind == '*' ? atoi(line.data) : 0;
+	}
+	return true;
+}
+
 typedef struct node {
 	char host[256];    /* "": that of the server that answered */
 	int port;
 	char id[41];
 } node;
 
-/* host, port, id, and since Redis 7 an array of names and values, one of which may be the IP address. */
+/* host, port, id, and since Redis 7 an array of names and values, one of which may be the IP address. More may follow. */
 static bool next_node(rl_slice *rest, node *node)
 {
-	char name[32], value[256];
 	int fields, more = 0;
 
 	node->id[0] = '\0';
@@ -57,18 +76,17 @@ static bool next_node(rl_slice *rest, node *node)
 			|| !next_number(rest, ':', 65535, &node->port) || (fields > 2 && !next_text(rest, node->id, sizeof(node->id)))) {
 		return false;
 	}
-	if (fields > 4 || (fields == 4 && (!next_number(rest, '*', 100, &more) || more % 2 != 0))) {
-		return false;
+	if (fields > 3 && !next_number(rest, '*', RL_REPLY_ROWS, &more)) {
+		return skip(rest, fields - 3);
 	}
-	for (int i = 0; i < more; i += 2) {
-		if (!next_text(rest, name, sizeof(name)) || !next_text(rest, value, sizeof(value))) {
+	for (; more >= 2; more -= 2) {
+		const bool wanted = strcmp(node->host, "?") == 0 && rl_slice_begins_with(*rest, "$ip\n$");
+
+		if (!skip(rest, 1) || !(wanted ? next_text(rest, node->host, sizeof(node->host)) : skip(rest, 1))) {
 			return false;
 		}
-		if (strcmp(name, "ip") == 0 && strcmp(node->host, "?") == 0) {
-			memcpy(node->host, value, sizeof(value));
-		}
 	}
-	return true;
+	return skip(rest, more + fields - 4);
 }
 
 /* The next range of slots, and how many nodes have it: next_node() reads them, the master first. */
@@ -82,9 +100,9 @@ static bool next_range(rl_slice *rest, int *first, int *last, int *nodes)
 	return true;
 }
 
-static bool is(const rl_endpoint *endpoint, const node *node, const rl_endpoint *answered)
+static const char *host_of(const node *node, const rl_endpoint *answered)
 {
-	return endpoint->port == node->port && strcmp(endpoint->host, node->host[0] == '\0' ? rl_endpoint_tcp_host(answered) : node->host) == 0;
+	return node->host[0] == '\0' ? rl_endpoint_tcp_host(answered) : node->host;
 }
 
 /*
@@ -93,8 +111,10 @@ static bool is(const rl_endpoint *endpoint, const node *node, const rl_endpoint 
  */
 static bool is_foreign(const rl_masters *masters, rl_slice rest, const rl_endpoint *answered)
 {
+	const rl_server *source = rl_masters_entry(masters, answered);
+	const bool is_seed = source != NULL && source->in_dsn;
+	bool same_node = false;
 	int first, last, nodes;
-	bool knows_others = false;
 
 	while (next_range(&rest, &first, &last, &nodes)) {
 		for (; nodes > 0; nodes--) {
@@ -103,7 +123,11 @@ static bool is_foreign(const rl_masters *masters, rl_slice rest, const rl_endpoi
 			if (!next_node(&rest, &node)) {
 				return false;
 			}
-			for (int i = 0; node.id[0] != '\0' && !is(answered, &node, answered) && i < masters->server_count; i++) {
+			if (node.port == answered->port && strcmp(host_of(&node, answered), answered->host) == 0) {
+				same_node = source != NULL && strcmp(source->id, node.id) == 0;
+				continue;
+			}
+			for (int i = 0; node.id[0] != '\0' && i < masters->server_count; i++) {
 				if (strcmp(masters->servers[i].id, node.id) == 0) {
 					return false;
 				}
@@ -113,42 +137,21 @@ static bool is_foreign(const rl_masters *masters, rl_slice rest, const rl_endpoi
 	for (int i = 0; i < masters->server_count; i++) {
 		const rl_server *server = &masters->servers[i];
 
-		knows_others = knows_others || (server->listed && server->id[0] != '\0' && server->endpoint != answered);
-	}
-	return knows_others;
-}
-
-/* Nothing of ours is there any more. */
-static void forget(rl_masters *masters, const rl_endpoint *endpoint)
-{
-	for (int i = 0; i < masters->server_count; i++) {
-		if (masters->servers[i].endpoint != endpoint) {
-			continue;
-		}
-		masters->servers[i].listed = false;
-		masters->servers[i].id[0] = '\0';
-		for (int slot = 0; slot < RL_SLOTS; slot++) {
-			masters->owners[slot] = masters->owners[slot] == i + 1 ? 0 : masters->owners[slot];
+		/* A new process would believe any seed, so we do once the nodes that we knew have all failed. */
+		if (server->listed && server->id[0] != '\0'
+				&& (server == source ? !same_node && !is_seed : !is_seed || server->failed_at == 0)) {
+			return true;
 		}
 	}
-	masters->changed = true;
-	masters->ask_at = 0;
+	return false;
 }
 
-bool rl_masters_learn(rl_masters *masters, const rl_reply *reply, const rl_endpoint *answered)
+/* A slot that the table does not have keeps its last known master. */
+static void read_table(rl_masters *masters, rl_slice rest, const rl_endpoint *answered)
 {
-	rl_slice rest = rl_slice_make(reply->text.data, reply->text.length);
 	int first, last, nodes;
 
-	if (reply->type != RL_REPLY_TABLE) {
-		return true;
-	}
-	/* Whom the DSN names first is believed: there is nobody else to ask. */
-	if (is_foreign(masters, rest, answered) && strcmp(answered->address, masters->dsn->address) != 0) {
-		forget(masters, answered);
-		return false;
-	}
-	masters->changed = false;
+	masters->changed = masters->prefers_dsn = false;
 	rl_masters_revise(masters);
 	for (int i = 0; i < masters->server_count; i++) {
 		masters->servers[i].listed = false;
@@ -160,10 +163,10 @@ bool rl_masters_learn(rl_masters *masters, const rl_reply *reply, const rl_endpo
 			int place;
 
 			if (!next_node(&rest, &node)) {
-				return true;
+				return;
 			}
-			place = node.port == 0 ? -1
-				: rl_masters_place(masters, node.host[0] == '\0' ? rl_endpoint_tcp_host(answered) : node.host, node.port);
+			place = node.port == 0 || strcmp(node.host, "?") == 0 ? -1
+				: rl_masters_place(masters, host_of(&node, answered), node.port);
 			if (place >= 0) {
 				memcpy(masters->servers[place].id, node.id, sizeof(node.id));
 			}
@@ -172,5 +175,57 @@ bool rl_masters_learn(rl_masters *masters, const rl_reply *reply, const rl_endpo
 			}
 		}
 	}
+}
+
+bool rl_masters_learn(rl_masters *masters, const rl_reply *reply, const rl_endpoint *answered)
+{
+	const rl_slice table = rl_slice_make(reply->text.data, reply->text.length);
+	/* Whom the DSN names first is believed: there is nobody else to ask. */
+	const bool believed = strcmp(answered->address, masters->dsn->address) == 0;
+	rl_server *source = rl_masters_entry(masters, answered);
+
+	if (source != NULL) {
+		source->endpoint->foreign = false;
+	}
+	if (rl_slots_are_disabled(reply) && believed && masters->dsn->seed_count == 0) {
+		/* The DSN leads to a single server now. */
+		memset(masters->owners, 0, RL_SLOTS * sizeof(*masters->owners));
+		read_table(masters, rl_slice_text(""), answered);
+		return true;
+	}
+	if (rl_slots_are_disabled(reply)
+			|| (reply->type == RL_REPLY_TABLE && !believed && is_foreign(masters, table, answered))) {
+		rl_masters_evict(masters, answered);
+		return false;
+	}
+	if (reply->type == RL_REPLY_TABLE) {
+		if (source != NULL) {
+			source->failed_at = 0;
+		}
+		masters->table_pause_us = table.length > LARGE_TABLE_BYTES ? LARGE_TABLE_PAUSE_US : 0;
+		read_table(masters, table, answered);
+	}
 	return true;
+}
+
+void rl_masters_defer_slots(rl_masters *masters)
+{
+	masters->table_pause_us = LARGE_TABLE_PAUSE_US;
+	/* Only a node of a cluster sends a table. */
+	masters->supposed = false;
+}
+
+void rl_slots_ask(rl_connection *connection, int64_t moment)
+{
+	rl_command command;
+
+	rl_command_init_plain(&command, "CLUSTER");
+	rl_command_add(&command, rl_slice_text("SLOTS"));
+	rl_connection_send(connection, &command, RL_BY_TEXT, moment);
+}
+
+bool rl_slots_are_disabled(const rl_reply *reply)
+{
+	return reply->type == RL_REPLY_ERROR
+		&& rl_slice_begins_with(rl_reply_text(reply, &reply->root), "ERR This instance has cluster support disabled");
 }

@@ -165,6 +165,13 @@ static bool queue_login(rl_connection *connection, rl_slice user, rl_slice passw
 		}
 		connection->login_replies++;
 	}
+	if (endpoint->must_be_master) {
+		rl_command_init_role(&command);
+		if (!rl_command_write(&command, RL_BY_TEXT, &connection->out)) {
+			return false;
+		}
+		connection->login_replies++;
+	}
 	if (connection->login_replies == 0 && connection->tls != NULL && rl_tls_may_be_refused(connection->tls)) {
 		/* A refusal must come before a command of ours is sent, or its outcome would be uncertain. */
 		rl_command_init_plain(&command, "PING");
@@ -297,6 +304,24 @@ static rl_progress go_on_handshaking(rl_connection *connection)
 	return progress == RL_TLS_DONE ? begin_login(connection) : RL_PENDING;
 }
 
+/* A server that does not offer HELLO is accepted: a read-only replica still refuses every script. */
+static bool accepts_role(rl_connection *connection, const rl_reply *reply)
+{
+	rl_slice problem = rl_slice_text("READONLY The sentinels name this server, but it is a replica.");
+
+	if (reply->type == RL_REPLY_ERROR) {
+		problem = rl_reply_text(reply, &reply->root);
+		/* These two are no answer to HELLO: the server sends them and closes the connection. */
+		if (!rl_slice_begins_with(problem, "ERR max number of clients") && !rl_slice_begins_with(problem, "DENIED")) {
+			return true;
+		}
+	} else if (!rl_reply_says_replica(reply)) {
+		return true;
+	}
+	rl_error_set_reply(&connection->error, connection->endpoint->display, problem.data, problem.length);
+	return false;
+}
+
 static rl_progress go_on_logging_in(rl_connection *connection)
 {
 	while (connection->login_replies > 0) {
@@ -306,7 +331,12 @@ static rl_progress go_on_logging_in(rl_connection *connection)
 		if (progress != RL_READY) {
 			return progress;
 		}
-		if (reply->type == RL_REPLY_ERROR && !connection->login_pings && !connection->login_refused) {
+		if (connection->endpoint->must_be_master && connection->login_replies == 1 && !connection->login_refused) {
+			if (!accepts_role(connection, reply)) {
+				connection->state = RL_STATE_FAILED;
+				return RL_FAILED;
+			}
+		} else if (reply->type == RL_REPLY_ERROR && !connection->login_pings && !connection->login_refused) {
 			rl_slice text = rl_reply_text(reply, &reply->root);
 
 			connection->login_refused = connection->endpoint->asks_login && !connection->login_repeated

@@ -1,8 +1,12 @@
 #include "rl_endpoint.h"
 
+#include "../base/rl_clock.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+enum { RECONNECT_EVERY_US = 500 * RL_US_PER_MS };
 
 /* snprintf into new memory; NULL: no memory. */
 static char *format_text(const char *format, ...) RL_PRINTF(1, 2);
@@ -80,8 +84,8 @@ bool rl_endpoint_describe(rl_endpoint *endpoint)
 			endpoint->sentinel == NULL ? "" : "?sentinel=", or_empty(endpoint->sentinel));
 	}
 	/* Lengths before the texts: two different endpoints can never have the same identity. */
-	snprintf(head, sizeof(head), "%d %d %d %d %d %d", (int) endpoint->kind, endpoint->port, endpoint->database,
-		endpoint->verify_peer, endpoint->peer_name_implied, endpoint->password != NULL);
+	snprintf(head, sizeof(head), "%d %d %d %d %d %d %d", (int) endpoint->kind, endpoint->port, endpoint->database,
+		endpoint->verify_peer, endpoint->peer_name_implied, endpoint->must_be_master, endpoint->password != NULL);
 	fine = rl_buffer_append(&identity, head, strlen(head));
 	for (size_t i = 0; fine && i < sizeof(texts) / sizeof(texts[0]); i++) {
 		fine = append_with_length(&identity, texts[i]);
@@ -181,6 +185,7 @@ rl_endpoint *rl_endpoint_at(const rl_endpoint *endpoint, const char *host, int p
 	}
 	if (other != NULL) {
 		other->database = endpoint->database;
+		other->must_be_master = endpoint->must_be_master || endpoint->sentinel != NULL;
 		other->asks_login = endpoint->asks_login;
 	}
 	return finish(other, fine);
@@ -204,6 +209,7 @@ rl_endpoint *rl_endpoint_copy(const rl_endpoint *endpoint)
 	}
 	if (made != NULL) {
 		made->replicas = endpoint->replicas;
+		made->must_be_master = endpoint->must_be_master;
 		made->deployment = NULL;
 		forget_description(made);
 	}
@@ -250,6 +256,14 @@ bool rl_endpoint_complete_seeds(rl_endpoint *endpoint)
 		}
 	}
 	return true;
+}
+
+void rl_endpoint_reconnect(rl_endpoint *endpoint, int64_t moment)
+{
+	if (moment >= endpoint->next_reconnect) {
+		endpoint->reconnects = true;
+		endpoint->next_reconnect = moment + RECONNECT_EVERY_US;
+	}
 }
 
 bool rl_endpoint_is_named(const rl_endpoint *endpoint)

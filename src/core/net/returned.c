@@ -56,7 +56,12 @@ void rl_returned_add(rl_returned **list, rl_endpoint *answered, rl_slice error, 
 		return;
 	}
 	if (rl_redirection_read(error, &redirection)) {
-		append(list, rl_redirection_endpoint(&redirection, answered), redirection.asks, redirection.asks, copy);
+		rl_endpoint *target = rl_redirection_endpoint(&redirection, answered);
+
+		if (target != NULL && strcmp(target->address, answered->address) == 0) {
+			rl_endpoint_reconnect(target, rl_clock_now());
+		}
+		append(list, target, redirection.asks, redirection.asks, copy);
 		return;
 	}
 	for (size_t i = 0; i < count; i++) {

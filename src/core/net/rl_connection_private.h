@@ -48,6 +48,7 @@ struct rl_connection {
 	bool receive_waits;                /* reading can wait for what is to be read */
 	rl_reply_reader *reader;
 	rl_buffer out;                     /* for the wire */
+	bool retired;
 	bool heard;                        /* the server has sent at least a byte */
 	int write_problem;                 /* errno of a write that failed; earlier replies may still arrive */
 	size_t login_unsent;               /* bytes of out that belong to the log-in */

@@ -53,6 +53,10 @@ typedef struct rl_endpoint {
 	bool persistent;               /* set by its client: connections outlive the request */
 	int64_t connect_within_us;    /* set by its client: the least time that a call gives a new connection; 0: unknown */
 	const void *deployment;       /* equal for servers of the same cluster, and behind the same sentinels; NULL: neither */
+	bool must_be_master;          /* sentinels named it: a new connection fails if it is a replica */
+	bool foreign;                 /* it was no node of our cluster: each command checks that again */
+	bool reconnects;              /* see rl_endpoint_reconnect() */
+	int64_t next_reconnect;
 	bool cannot_block;            /* the server refused BLPOP: waiting is polling */
 	char *display;                /* for people: "redis://user:***@host:port/db" */
 	char *identity;               /* equal for endpoints whose connections are interchangeable; holds the password! */
@@ -85,6 +89,12 @@ rl_endpoint *rl_endpoint_at(const rl_endpoint *endpoint, const char *host, int p
 
 /* The same again, for another thread. NULL: no memory. */
 rl_endpoint *rl_endpoint_copy(const rl_endpoint *endpoint);
+
+/*
+ * The address may lead to another server by now, through DNS or a load balancer, so the next rl_pool_take() opens a new
+ * connection. Takes effect twice a second at most.
+ */
+void rl_endpoint_reconnect(rl_endpoint *endpoint, int64_t moment);
 
 /* Whether the host is a name, which can lead to another machine from one connection to the next. */
 bool rl_endpoint_is_named(const rl_endpoint *endpoint);

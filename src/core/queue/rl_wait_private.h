@@ -12,6 +12,9 @@
 /* Without a second connection the queue is left this often, to look at the lock. */
 enum { RL_WAIT_SLICE_US = 1000 * RL_US_PER_MS };
 
+/* A master that leaves a poke unanswered for this long may have been replaced. */
+enum { RL_WAIT_OVERDUE_US = 200 * RL_US_PER_MS };
+
 static inline int64_t rl_waiter_now(const rl_waiter *waiter)
 {
 	return rl_runtime_now(waiter->call->runtime);

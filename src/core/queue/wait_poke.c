@@ -51,7 +51,9 @@ static void fail_poke(rl_waiter *waiter)
 {
 	rl_waiter_drop(waiter, &waiter->poker);
 	waiter->take_next = true;
-	waiter->next_poke = rl_waiter_now(waiter) + POKE_EVERY_US - dice(waiter, POKE_EVERY_US / 10);
+	/* Sooner where another master may have the lock by now. */
+	waiter->next_poke = rl_waiter_now(waiter) - dice(waiter, POKE_EVERY_US / 10)
+		+ (rl_masters_can_change(waiter->call->client->masters) ? POKE_EVERY_US / 10 : POKE_EVERY_US);
 }
 
 /* No second connection: from now on the queue is left every second, to look at the lock. */
@@ -153,6 +155,7 @@ void rl_waiter_begin_poke(rl_waiter *waiter)
 	const rl_call *call = waiter->call;
 
 	waiter->poke_sent = false;
+	waiter->poke_overdue = rl_masters_can_change(call->client->masters) ? rl_waiter_now(waiter) + RL_WAIT_OVERDUE_US : 0;
 	waiter->poker = rl_pool_take(call->runtime->connections, call->server, false);
 	if (waiter->poker == NULL) {
 		fail_poke(waiter);

@@ -60,6 +60,12 @@ void rl_command_init_plain(rl_command *command, const char *name)
 	rl_command_add(command, rl_slice_text(name));
 }
 
+void rl_command_init_role(rl_command *command)
+{
+	rl_command_init_plain(command, "HELLO");
+	rl_command_add(command, rl_slice_text("2"));
+}
+
 void rl_command_add_key(rl_command *command, rl_slice key)
 {
 	assert(command->key_count < RL_COMMAND_KEYS);

@@ -52,7 +52,11 @@ static void *add_line(const redisReadTask *task, char kind, const char *data, si
 {
 	rl_reply *reply = task->privdata;
 
-	return length <= RL_REPLY_MAX_BYTES - reply->text.length && rl_buffer_append(&reply->text, &kind, 1)
+	reply->truncated = reply->truncated || length + 2 > RL_REPLY_MAX_BYTES - reply->text.length;
+	if (reply->truncated) {
+		return reply;
+	}
+	return rl_buffer_append(&reply->text, &kind, 1)
 		&& rl_buffer_append(&reply->text, data, length) && rl_buffer_append(&reply->text, "\n", 1) ? reply : NULL;
 }
 
@@ -107,6 +111,7 @@ static void *create_array(const redisReadTask *task, element_count elements)
 	}
 	if (task->parent == NULL) {
 		place(task, &value);
+		reply->truncated = false;
 		value->type = elements > RL_REPLY_ELEMENTS ? RL_REPLY_TABLE : RL_REPLY_ARRAY;
 		reply->element_count = value->type == RL_REPLY_TABLE ? 0 : (int) elements;
 		return reply;
@@ -215,10 +220,22 @@ void rl_reply_reader_free(rl_reply_reader *reader)
 	free(reader);
 }
 
+bool rl_reply_reader_is_in_table(const rl_reply_reader *reader)
+{
+	return reader->parser->ridx > 0 && reader->reply.root.type == RL_REPLY_TABLE;
+}
+
+/* The parser buffers only the value that it is reading, so a long table of short values needs little memory. */
+static bool table_has_room(const rl_reply_reader *reader, size_t length)
+{
+	return rl_reply_reader_is_in_table(reader) && reader->fed_since_reply <= RL_REPLY_MAX_TABLE_BYTES
+		&& reader->parser->len - reader->parser->pos + length <= RL_REPLY_MAX_BYTES;
+}
+
 bool rl_reply_reader_feed(rl_reply_reader *reader, const char *data, size_t length)
 {
 	reader->fed_since_reply += length;
-	if (reader->fed_since_reply > RL_REPLY_MAX_BYTES) {
+	if (reader->fed_since_reply > RL_REPLY_MAX_BYTES && !table_has_room(reader, length)) {
 		return false;
 	}
 	return redisReaderFeed(reader->parser, data, length) == REDIS_OK;
@@ -252,6 +269,16 @@ const rl_reply *rl_reply_reader_keep(rl_reply_reader *reader)
 bool rl_reply_reader_has_bytes(const rl_reply_reader *reader)
 {
 	return reader->fed_since_reply > 0;
+}
+
+bool rl_reply_says_replica(const rl_reply *reply)
+{
+	for (size_t at = 0; reply->type == RL_REPLY_TABLE && at < reply->text.length; at++) {
+		if (rl_slice_begins_with(rl_slice_make(reply->text.data + at, reply->text.length - at), "$role\n$replica\n")) {
+			return true;
+		}
+	}
+	return false;
 }
 
 static bool parse_number(rl_slice text, int64_t *number)

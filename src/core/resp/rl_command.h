@@ -52,6 +52,9 @@ void rl_command_init_script(rl_command *command, rl_script_id id);
 /* An empty plain command. */
 void rl_command_init_plain(rl_command *command, const char *name);
 
+/* Asks a server for its role, see rl_reply_says_replica(). HELLO needs no ACL permission, while ROLE is @dangerous. */
+void rl_command_init_role(rl_command *command);
+
 void rl_command_add_key(rl_command *command, rl_slice key);
 void rl_command_add(rl_command *command, rl_slice argument);
 

@@ -14,7 +14,9 @@ enum {
 	/* Of a table: a cluster has that many slots. */
 	RL_REPLY_ROWS = 16384,
 	/* Text of all strings of one reply together, and bytes on the wire for one reply. */
-	RL_REPLY_MAX_BYTES = 4 * 1024 * 1024
+	RL_REPLY_MAX_BYTES = 4 * 1024 * 1024,
+	/* On the wire a table may be larger. The lines that exceed RL_REPLY_MAX_BYTES are read and dropped. */
+	RL_REPLY_MAX_TABLE_BYTES = 256 * 1024 * 1024
 };
 
 typedef enum rl_reply_type {
@@ -44,6 +46,7 @@ typedef struct rl_reply {
 	rl_value root;
 	rl_value elements[RL_REPLY_ELEMENTS];
 	int element_count;
+	bool truncated;  /* a table whose last lines were dropped */
 	rl_buffer text;
 } rl_reply;
 
@@ -70,6 +73,12 @@ const rl_reply *rl_reply_reader_keep(rl_reply_reader *reader);
 
 /* True if bytes are left that no reply was made of. */
 bool rl_reply_reader_has_bytes(const rl_reply_reader *reader);
+
+/* True while a table has arrived only in part. */
+bool rl_reply_reader_is_in_table(const rl_reply_reader *reader);
+
+/* Whether this is the answer of a replica to HELLO. */
+bool rl_reply_says_replica(const rl_reply *reply);
 
 /* The text of a string, status or error. */
 static inline rl_slice rl_reply_text(const rl_reply *reply, const rl_value *value)

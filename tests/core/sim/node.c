@@ -324,6 +324,28 @@ static void run_script(node *node, wire *wire, const store_text *arguments, int 
 	}
 }
 
+static void tell_role(const node *node, wire *wire)
+{
+	char text[128];
+
+	snprintf(text, sizeof(text), "*10\r\n+server\r\n+redis\r\n+proto\r\n:2\r\n+id\r\n:1\r\n+role\r\n+%s\r\n+modules\r\n*0\r\n",
+		node->follows >= 0 ? "replica" : "master");
+	reply_text(wire, text);
+}
+
+static void get(node *node, wire *wire, store_text name)
+{
+	char text[STORE_TEXT + 32] = "$-1\r\n";
+	const store_key *key;
+
+	node->store.time_us = node_clock(node);
+	key = store_find(&node->store, name);
+	if (key != NULL && key->type == STORE_IS_TEXT) {
+		snprintf(text, sizeof(text), "$%zu\r\n%.*s\r\n", key->text_length, (int) key->text_length, key->text);
+	}
+	reply_text(wire, text);
+}
+
 static void run_command(node *node, wire *wire, const store_text *arguments, int count, int operation)
 {
 	store_text name = arguments[0];
@@ -343,6 +365,10 @@ static void run_command(node *node, wire *wire, const store_text *arguments, int
 		reply_text(wire, sim_profile.cluster && node->follows >= 0
 			? "*5\r\n$5\r\nslave\r\n$9\r\n127.0.0.1\r\n:0\r\n$9\r\nconnected\r\n:0\r\n"
 			: "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n");
+	} else if (name.length == 5 && memcmp(name.data, "HELLO", 5) == 0) {
+		tell_role(node, wire);
+	} else if (name.length == 3 && memcmp(name.data, "GET", 3) == 0) {
+		get(node, wire, arguments[1]);
 	} else if (!cluster_run(node, wire, arguments)) {
 		fprintf(stderr, "tests/core/sim: the model of Redis does not know the command %.*s\n", (int) name.length, name.data);
 		abort();

@@ -193,7 +193,7 @@ static void a_silent_master_is_spared_until_it_is_replaced(void **state)
 	world_at(1200 * MS, master_is_replaced);
 	assert_int_equal(renew(f, 30000), RL_OK);
 	assert_in_range(sim_now - began, 1200 * MS, 1400 * MS);
-	assert_contains_not(strchr(world_sent(), '\n'), "\n0 ");
+	assert_contains_not(strchr(world_sent(), '\n'), "\n0 renew");
 }
 
 /* ----------------------------------------------------------------------------------------------------------- waiters */
@@ -337,7 +337,7 @@ static void a_master_that_hangs_while_it_waits_for_replicas_is_spared(void **sta
 	assert_int_equal(renew(f, 30000), RL_SERVER);
 	sent = strstr(world_sent(), "WAIT");
 	assert_contains(sent, "\n2 renew ");
-	assert_contains_not(sent, "\n0 ");
+	assert_contains_not(sent, "\n0 renew");
 }
 
 /* What was granted is known by then, and the answer to WAIT is nobody else's. */
@@ -366,13 +366,13 @@ static void the_master_that_most_sentinels_name_is_asked(void **state)
 	node_all[2].owner = 1;
 	assert_int_equal(acquire(f, 0), RL_OK);
 	assert_int_equal(release(f), RL_OK);
-	assert_sent(SENTINEL(2) SENTINEL(3) SENTINEL(4)
+	assert_sent(SENTINEL(2) SENTINEL(3) SENTINEL(4) "0 HELLO 2\n"
 		"0 acquire lock fence | A 30000\n0 release lock fence wake wait | A\n");
 	/* Once a second, and at the same time as the command. */
 	world_pass(1 * S);
 	assert_int_equal(acquire(f, 0), RL_OK);
 	assert_int_equal(release(f), RL_OK);
-	assert_sent(SENTINEL(2) SENTINEL(3) SENTINEL(4)
+	assert_sent(SENTINEL(2) SENTINEL(3) SENTINEL(4) "0 HELLO 2\n"
 		"0 acquire lock fence | B 30000\n0 release lock fence wake wait | B\n");
 }
 
@@ -382,10 +382,11 @@ static void answers_of_sentinels_are_as_old_as_the_question(void **state)
 
 	world_always(ANY, PLAIN, (world_plan) {.travel_us = 100 * MS, .answer_us = 100 * MS});
 	assert_int_equal(acquire(f, 0), RL_OK);
-	world_pass(850 * MS);
-	assert_int_equal(world_count(PLAIN), 3);
+	/* Three questions, and then the check of the master's role. */
+	world_pass(650 * MS);
+	assert_int_equal(world_count(PLAIN), 4);
 	assert_int_equal(release(f), RL_OK);
-	assert_int_equal(world_count(PLAIN), 6);
+	assert_int_equal(world_count(PLAIN), 8);
 }
 
 static void a_lock_of_a_replaced_master_is_given_back(void **state)
@@ -401,15 +402,15 @@ static void a_lock_of_a_replaced_master_is_given_back(void **state)
 	world_pass(1 * S);
 	world_sent();
 	assert_int_equal(acquire(f, 0), RL_OK);
-	assert_sent(SENTINEL(2) SENTINEL(3) SENTINEL(4)
+	assert_sent(SENTINEL(2) SENTINEL(3) SENTINEL(4) "0 HELLO 2\n"
 		"0 acquire lock fence | B 30000\n0 release+text lock fence wake wait | B\n"
-		"1 release+text lock fence wake wait | A\n1 acquire lock fence wake | C 30000 86400000 0 - B\n");
+		"1 HELLO 2\n1 release+text lock fence wake wait | A\n1 acquire lock fence wake | C 30000 86400000 0 - B\n");
 	assert_holder("nobody");
 	assert_string_equal(world_holder(1), "C");
 }
 
 /* Whoever has a chosen token now may be another one than the one that was released. */
-static void a_release_that_names_only_a_token_is_not_sent_to_a_new_master(void **state)
+static void a_release_by_token_spares_a_later_holder_on_the_new_master(void **state)
 {
 	fixture *f = *state;
 
@@ -419,6 +420,7 @@ static void a_release_that_names_only_a_token_is_not_sent_to_a_new_master(void *
 	node_all[2].owner = node_all[3].owner = node_all[4].owner = 1;
 	/* Taken again, by another process. */
 	world_redis(1, "SET lock job PX 60000");
+	world_redis(1, "INCR fence");
 	world_pass(1 * S);
 	rl_lock_forget(&f->lock);
 	assert_int_equal(acquire(f, 0), RL_NO);
@@ -519,6 +521,51 @@ static void silent_sentinels_take_no_more_time_than_the_call_has(void **state)
 	assert_took(began, 100 * MS);
 }
 
+static void a_silent_master_is_left_as_soon_as_it_is_replaced(void **state)
+{
+	fixture *f = *state;
+	int64_t began = sim_now;
+
+	acquire_on_known_cluster(f);
+	f->client->timeout_us = 10 * S;
+	node_all[0].hangs = true;
+	world_at(2 * S, master_is_replaced);
+	assert_int_equal(renew(f, 30000), RL_OK);
+	assert_in_range(sim_now - began, 2 * S, 3 * S);
+}
+
+static void a_slow_master_keeps_its_whole_timeout_after_a_failure(void **state)
+{
+	fixture *f = *state;
+
+	assert_int_equal(acquire(f, 0), RL_OK);
+	world_next(RL_SCRIPT_RENEW, (world_plan) {.fate = LOST});
+	world_always(0, RL_SCRIPT_RENEW, (world_plan) {.answer_us = 900 * MS});
+	assert_int_equal(renew(f, 30000), RL_OK);
+	assert_int_equal(world_count(RL_SCRIPT_RENEW), 2);
+}
+
+static void a_signal_ends_the_wait_for_silent_sentinels(void **state)
+{
+	fixture *f = *state;
+	int64_t began = sim_now;
+
+	node_all[2].hangs = node_all[3].hangs = node_all[4].hangs = true;
+	world_signal(50 * MS, THROWS);
+	assert_int_equal(acquire(f, 0), RL_INTERRUPTED);
+	assert_took(began, 50 * MS);
+}
+
+static void a_failover_between_script_and_wait_is_retried(void **state)
+{
+	fixture *f = *state;
+
+	world_next(RL_SCRIPT_ACQUIRE, (world_plan) {.reply = "$1\r\n7\r\n"});
+	world_next(PLAIN, (world_plan) {.reply = "-ERR WAIT cannot be used with replica instances.\r\n"});
+	assert_int_equal(acquire(f, 0), RL_OK);
+	assert_int_equal(world_count(RL_SCRIPT_ACQUIRE), 2);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin_cluster, end)
 #define TEST_WITH_REPLICAS(name) cmocka_unit_test_setup_teardown(name, begin_cluster_with_replicas, end)
 #define TEST_WITH_SENTINELS(name) cmocka_unit_test_setup_teardown(name, begin_sentinels, end)
@@ -545,12 +592,16 @@ int main(void)
 		TEST_WITH_SENTINELS(the_master_that_most_sentinels_name_is_asked),
 		TEST_WITH_SENTINELS(answers_of_sentinels_are_as_old_as_the_question),
 		TEST_WITH_SENTINELS(a_lock_of_a_replaced_master_is_given_back),
-		TEST_WITH_SENTINELS(a_release_that_names_only_a_token_is_not_sent_to_a_new_master),
+		TEST_WITH_SENTINELS(a_release_by_token_spares_a_later_holder_on_the_new_master),
 		TEST_WITH_SENTINELS(the_release_of_a_permit_is_sent_to_a_new_master),
 		TEST_WITH_SENTINELS(a_child_leaves_the_questions_of_its_parent_alone),
 		TEST_WITH_SENTINELS(a_waiter_leaves_a_replaced_master),
 		TEST_WITH_SENTINELS(slow_sentinels_take_no_more_time_either),
 		TEST_WITH_SENTINELS(silent_sentinels_take_no_more_time_than_the_call_has),
+		TEST(a_silent_master_is_left_as_soon_as_it_is_replaced),
+		TEST_WITH_SENTINELS(a_slow_master_keeps_its_whole_timeout_after_a_failure),
+		TEST_WITH_SENTINELS(a_signal_ends_the_wait_for_silent_sentinels),
+		TEST_WITH_REPLICAS(a_failover_between_script_and_wait_is_retried),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -73,6 +73,7 @@ static void redirections_are_read(void **state)
 		{"MOVED 3999 127.0.0.1:6381", {false, 3999, "127.0.0.1", 6381}},
 		{"ASK 16383 node.example:1", {true, 16383, "node.example", 1}},
 		{"MOVED 0 ::1:6381", {false, 0, "::1", 6381}},
+		{"MOVED 0 [::1]:6381", {false, 0, "::1", 6381}},
 		{"MOVED 0 :6381", {false, 0, "", 6381}},
 		{"MOVED 0 ?:6381", {false, 0, "?", 6381}}
 	};
@@ -198,7 +199,7 @@ static void a_node_that_has_left_is_not_followed(void **state)
 	assert_true(rl_reply_reader_feed(f->reader, foreign, strlen(foreign)));
 	assert_int_equal(rl_reply_reader_next(f->reader, &reply), RL_REPLY_COMPLETE);
 	assert_false(rl_masters_learn(f->masters, reply, left));
-	assert_route(f, 100, 0, "b:2");
+	assert_route(f, 100, 0, "a:1");
 	assert_true(rl_masters_want_slots(f->masters, 0));
 }
 
@@ -229,13 +230,13 @@ static void others_are_asked_before_a_server_that_failed(void **state)
 	b = follow(f, "MOVED 7 b:2", 0);
 	assert_non_null(follow(f, "MOVED 8 c:3", 0));
 	rl_masters_failed(f->masters, b, 0, 0);
-	assert_route(f, 7, 0, "c:3");
+	assert_route(f, 7, 0, "a:1");
 	/* It refused or closed a connection. If the others name it, it is asked. */
 	assert_ptr_equal(follow(f, "MOVED 7 b:2", 1), b);
 	assert_route(f, 7, 1, "b:2");
 	/* And after a while it is asked anyway. */
 	rl_masters_failed(f->masters, b, 0, 0);
-	assert_route(f, 7, 700 * MS - 1, "c:3");
+	assert_route(f, 7, 700 * MS - 1, "a:1");
 	assert_route(f, 7, 700 * MS, "b:2");
 }
 
@@ -246,11 +247,11 @@ static void a_silent_server_is_spared_for_a_part_of_the_timeout(void **state)
 
 	for (int i = 0; i < COUNT(timeouts); i++) {
 		int64_t moment = i * 100 * S;
-		const rl_endpoint *b = follow(f, "MOVED 7 b:2", moment);
+		const rl_endpoint *b = follow(f, "MOVED 7 127.0.0.2:2", moment);
 
 		rl_masters_failed(f->masters, b, timeouts[i][0], moment);
-		assert_null(follow(f, "MOVED 7 b:2", moment + timeouts[i][1] - 1));
-		assert_ptr_equal(follow(f, "MOVED 7 b:2", moment + timeouts[i][1]), b);
+		assert_null(follow(f, "MOVED 7 127.0.0.2:2", moment + timeouts[i][1] - 1));
+		assert_ptr_equal(follow(f, "MOVED 7 127.0.0.2:2", moment + timeouts[i][1]), b);
 	}
 }
 
@@ -319,6 +320,95 @@ static void a_merge_keeps_the_newer_owner_and_fills_the_gaps(void **state)
 	rl_endpoint_release(dsn);
 }
 
+static void the_dsn_and_the_known_nodes_take_turns_while_all_fail(void **state)
+{
+	static const char *const order[] = {"a:1", "c:3", "a:1", "b:2", "a:1", "c:3"};
+	fixture *f = *state;
+
+	follow(f, "MOVED 8 c:3", 0);
+	rl_masters_failed(f->masters, follow(f, "MOVED 7 b:2", 0), 0, 1);
+	for (int i = 0; i < COUNT(order); i++) {
+		assert_route(f, 7, 2 + i, order[i]);
+		rl_masters_failed(f->masters, rl_masters_route(f->masters, 7, 2 + i), 0, 2 + i);
+	}
+}
+
+static void a_redirection_to_the_same_address_needs_a_new_connection(void **state)
+{
+	fixture *f = *state;
+
+	assert_false(follow(f, "MOVED 7 b:2", 0)->reconnects);
+	assert_true(follow(f, "MOVED 8 a:1", 0)->reconnects);
+}
+
+static void a_silent_name_is_looked_up_again_before_it_is_spared(void **state)
+{
+	fixture *f = *state;
+	const rl_endpoint *b = follow(f, "MOVED 7 b:2", 0), *c = follow(f, "MOVED 8 c:3", 0);
+
+	rl_masters_failed(f->masters, b, 1 * S, 1);
+	assert_ptr_equal(follow(f, "MOVED 7 b:2", 1), b);
+	assert_true(b->reconnects && c->reconnects);
+	rl_masters_failed(f->masters, b, 1 * S, 2);
+	assert_null(follow(f, "MOVED 7 b:2", 2));
+}
+
+static void ask_without_a_host_tries_each_node_with_that_port(void **state)
+{
+	fixture *f = *state;
+
+	follow(f, "MOVED 1 b:1", 0);
+	follow(f, "MOVED 2 c:2", 0);
+	follow(f, "MOVED 3 d:1", 0);
+	assert_string_equal(follow(f, "ASK 7 ?:1", 0)->address, "b:1");
+	assert_string_equal(follow(f, "ASK 7 ?:1", 0)->address, "d:1");
+}
+
+static void unknown_fields_and_unknown_hosts_of_a_table_are_skipped(void **state)
+{
+	fixture *f = *state;
+
+	rl_masters_become_cluster(f->masters);
+	learn(f, "*3\r\n*3\r\n:0\r\n:0\r\n*6\r\n+b\r\n:2\r\n+id\r\n*2\r\n+zones\r\n*1\r\n:1\r\n:5\r\n*1\r\n+more\r\n"
+		"*3\r\n:1\r\n:1\r\n" NODE(1, "?", 3) "*3\r\n:2\r\n:2\r\n*2\r\n$-1\r\n:4\r\n");
+	assert_route(f, 0, 0, "b:2");
+	assert_null(rl_masters_owner(f->masters, 1));
+	assert_route(f, 2, 0, "a:4");
+}
+
+static void a_huge_table_is_used_in_part_and_asked_for_once_a_minute(void **state)
+{
+	fixture *f = *state;
+	const rl_reply *reply;
+	char row[512];
+
+	rl_masters_become_cluster(f->masters);
+	assert_true(rl_masters_want_slots(f->masters, 0));
+	assert_true(rl_reply_reader_feed(f->reader, "*16384\r\n", 8));
+	for (int slot = 0; slot < RL_SLOTS; slot++) {
+		assert_int_equal(rl_reply_reader_next(f->reader, &reply), RL_REPLY_INCOMPLETE);
+		snprintf(row, sizeof(row), "*3\r\n:%d\r\n:%d\r\n*4\r\n+b\r\n:2\r\n+id\r\n*2\r\n+x\r\n+%0400d\r\n", slot, slot, 0);
+		assert_true(rl_reply_reader_feed(f->reader, row, strlen(row)));
+	}
+	assert_int_equal(rl_reply_reader_next(f->reader, &reply), RL_REPLY_COMPLETE);
+	assert_true(rl_masters_learn(f->masters, reply, f->dsn));
+	assert_string_equal(rl_masters_owner(f->masters, 8000)->address, "b:2");
+	assert_null(rl_masters_owner(f->masters, RL_SLOTS - 1));
+	follow(f, "MOVED 7 c:3", 0);
+	assert_false(rl_masters_want_slots(f->masters, 60 * S - 1));
+	assert_true(rl_masters_want_slots(f->masters, 60 * S));
+}
+
+static void the_dsn_may_lead_to_a_single_server_later(void **state)
+{
+	fixture *f = *state;
+
+	follow(f, "MOVED 7 b:2", 0);
+	learn(f, "-ERR This instance has cluster support disabled\r\n");
+	assert_route(f, 7, 0, "a:1");
+	assert_route(f, 7, 1, "a:1");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -335,6 +425,13 @@ int main(void)
 		TEST(a_silent_server_is_spared_for_a_part_of_the_timeout),
 		cmocka_unit_test(seeds_are_asked_in_any_order),
 		TEST(a_merge_keeps_the_newer_owner_and_fills_the_gaps),
+		TEST(the_dsn_and_the_known_nodes_take_turns_while_all_fail),
+		TEST(a_redirection_to_the_same_address_needs_a_new_connection),
+		TEST(a_silent_name_is_looked_up_again_before_it_is_spared),
+		TEST(ask_without_a_host_tries_each_node_with_that_port),
+		TEST(unknown_fields_and_unknown_hosts_of_a_table_are_skipped),
+		TEST(a_huge_table_is_used_in_part_and_asked_for_once_a_minute),
+		TEST(the_dsn_may_lead_to_a_single_server_later),
 		TEST(only_so_many_unused_clusters_are_remembered),
 	};
 

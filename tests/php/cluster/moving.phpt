@@ -34,7 +34,7 @@ $ways = [
 	},
 ];
 foreach ($ways as $way => $move) {
-	$traffic = new Traffic($cluster->nodes[0], array_map($cluster->dsn(...), [0, 1, 2]), $names);
+	$traffic = new Traffic($cluster->nodes[0], array_map($cluster->dsn(...), [0, 1, 2]), $names, ['timeout' => 10.0]);
 	$end = hrtime(true) + 1e9 * (float) (getenv('TEST_SECONDS') ?: 3);
 	for ($moves = 0; hrtime(true) < $end || $moves < 10; $moves++) {
 		$move(lock_key($names[array_rand($names)]));

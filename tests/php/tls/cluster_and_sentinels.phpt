@@ -24,7 +24,21 @@ foreach ($cluster->masters() as $master) {
 }
 $cluster->moveSlot(lock_key('job'));
 check((new RedisLock\Client($secure($cluster->seededDsn()), prefix()))->lock('job')->acquire() > 0, 'a slot has moved');
-unset($cluster);
+
+// The DSN has a name, and the cluster announces addresses.
+$certify = function (RedisServer $node, Certificate $certificate): void {
+	$node->connect()->must('CONFIG', 'SET', 'tls-cert-file', $certificate->cert, 'tls-key-file', $certificate->key);
+	$node->connect()->must('CLIENT', 'KILL', 'TYPE', 'normal');
+};
+$certify($cluster->nodes[0], $ca->issue('DNS:localhost'));
+$byName = tls_dsn($cluster->nodes[0], ['cafile' => $ca->file], host: 'localhost');
+$take = fn (string $dsn, int $node) => (new RedisLock\Client($dsn, prefix()))->lock($cluster->nameOn($cluster->nodes[$node], 1))->acquire();
+check($take("$byName&timeout=30", 1) > 0, 'a certificate for the announced address');
+check($take("$byName&timeout=30", 0) > 0, 'a certificate for the name in the DSN');
+throws(RedisLock\FailureException::class, fn () => $take("$byName&peer_name=localhost", 1), 'peer_name allows no other');
+$certify($cluster->nodes[2], $ca->issue('IP:127.0.0.2'));
+throws(RedisLock\FailureException::class, fn () => $take($byName, 2), 'a certificate for another address');
+unset($cluster, $take);
 
 $watched = new Watched($options, $options);
 check_uses($secure($watched->dsn()), 'job', fn () => $watched->master()->connect());
@@ -34,4 +48,4 @@ check((new RedisLock\Client($secure($watched->dsn()), prefix()))->lock('job')->a
 done();
 ?>
 --EXPECT--
-74 checks passed
+78 checks passed
