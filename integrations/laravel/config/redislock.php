@@ -17,6 +17,12 @@ return [
 	'forever' => (int) env('REDISLOCK_FOREVER', 86400),
 
 	/*
+	 * False saves a round trip: get() and block() with a callback, funnels and WithoutOverlapping do not wait for Redis to
+	 * confirm the release. The next process may then find the lock still held, and a failed release goes unreported.
+	 */
+	'confirm_release' => true,
+
+	/*
 	 * What the middleware Fenced does if the job does not say otherwise.
 	 */
 	'fenced' => [

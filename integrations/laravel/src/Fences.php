@@ -71,7 +71,7 @@ final class Fences
 	{
 		try {
 			$inTime = $lock->isHeld();
-			if (!$lock->release(confirm: !$told) && !$told) {
+			if (!$lock->release() && !$told) {
 				report(new LostException("The lock \"$name\" was lost before the job was done: " . ($inTime
 					? 'its lease had not expired, so somebody released it by force, or Redis lost it (see "redislock doctor")'
 					: sprintf('after %.1f s its lease of %s s was over, and it %s', $worked, $lease, Extension::renews()

@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
+use RedisLock\Mutex;
 use Throwable;
 use WeakMap;
 
@@ -17,17 +18,27 @@ final class LiveLocks
 	/** @var WeakMap<Lock, bool> whether to give it back before the worker ends */
 	private WeakMap $locks;
 
+	/** @var WeakMap<Mutex, true> the permits and slots of funnels */
+	private WeakMap $funnels;
+
 	private bool $workerEnds = false;
 
 	public function __construct()
 	{
 		$this->locks = new WeakMap();
+		$this->funnels = new WeakMap();
 	}
 
 	/** Before the lock is taken, so that there is no moment in which it is held and not known here. */
 	public function add(Lock $lock, string $name, bool $forever): void
 	{
 		$this->locks[$lock] = $forever || str_starts_with($name, self::OVERLAP_PREFIX);
+	}
+
+	/** @internal As add(), for the permit or the slot of a funnel. */
+	public function addFunnel(Mutex $mutex): void
+	{
+		$this->funnels[$mutex] = true;
 	}
 
 	/** For a message: who has the lock that could not be had. Who waits for himself must not look for somebody else. */
@@ -50,6 +61,9 @@ final class LiveLocks
 	public function releaseAll(): void
 	{
 		$this->workerEnds = true;
+		foreach ($this->funnels as $mutex => $known) {
+			rescue(static fn () => $mutex->isHeld() && $mutex->release());
+		}
 		foreach ($this->locks as $lock => $release) {
 			try {
 				if ($release && $lock->isPrivate() && $lock->remaining() > 0) {

@@ -10,6 +10,7 @@ use Illuminate\Contracts\Debug\ExceptionHandler;
 use InvalidArgumentException;
 use RedisLock\Client;
 use RedisLock\RedisLockException;
+use RedisLock\Semaphore;
 use Throwable;
 use TypeError;
 use ValueError;
@@ -33,6 +34,9 @@ final class Lock extends BaseLock
 	/** Who owner() has been told to; from then on every acquisition has this owner. */
 	private ?string $chosen;
 
+	/** For the slot of a funnel: the permit that is taken and released with it. */
+	private ?Semaphore $permit = null;
+
 	/** @internal Cache::lock() makes it. */
 	public function __construct(
 		private readonly Client $client,
@@ -43,16 +47,27 @@ final class Lock extends BaseLock
 		private readonly LockConnection $connection,
 		private readonly UniqueJobs $uniqueJobs,
 		private readonly LiveLocks $liveLocks,
+		private readonly bool $confirmRelease = true,
+		private readonly string $cachePrefix = '',
 	) {
 		if ($owner === '') {
 			throw new InvalidArgumentException('The owner of a lock must not be empty');
 		}
 		parent::__construct($name, 0, $owner ?? '');
 		// Laravel's own has whole seconds.
-		$this->seconds = self::leaseSeconds($seconds);
+		$this->seconds = $this->leaseSeconds($seconds);
 		$this->chosen = $owner;
 		// So that a name that cannot be one is found here, and not where it is a surprise.
 		$this->mutex = $this->make();
+	}
+
+	/** @internal See FunnelLimiter. */
+	public function asFunnelSlot(?Semaphore $permit): self
+	{
+		$this->permit = $permit;
+		$this->liveLocks->addFunnel($this->mutex);
+		$permit === null || $this->liveLocks->addFunnel($permit);
+		return $this;
 	}
 
 	/** @return bool false: somebody has it, this object included */
@@ -92,7 +107,9 @@ final class Lock extends BaseLock
 	public function release(): bool
 	{
 		if ($this->taken) {
-			return $this->mutex->release(confirm: !$this->liveLocks->ignoresAnswer($this->name));
+			$released = $this->mutex->release(confirm: $this->confirmRelease || !$this->liveLocks->ignoresAnswer($this->name));
+			$this->permit?->release();
+			return $released;
 		}
 		return $this->chosen !== null && $this->asOwner($this->chosen, $this->client->release(...));
 	}
@@ -105,12 +122,13 @@ final class Lock extends BaseLock
 	 */
 	public function refresh($seconds = null): bool
 	{
-		$lease = $this->lease($seconds === null ? $this->seconds : self::leaseSeconds($seconds));
+		$lease = $this->lease($seconds === null ? $this->seconds : $this->leaseSeconds($seconds));
+		$first = min($lease, \RedisLock::MAX_TTL);
 		if ($this->taken) {
-			return $this->mutex->renew($lease);
+			return $this->mutex->renew($first) && $this->extend($this->owner, $lease);
 		}
 		return $this->chosen !== null
-			&& $this->asOwner($this->chosen, fn (string $name, string $token) => $this->client->renew($name, $token, $lease));
+			&& $this->asOwner($this->chosen, fn (string $name, string $token) => $this->client->renew($name, $token, $first) && $this->extend($token, $lease));
 	}
 
 	/**
@@ -220,8 +238,20 @@ final class Lock extends BaseLock
 		$this->mutex = $mutex;
 		$this->taken = true;
 		$this->owner = $mutex->token() ?? $this->owner;
-		$this->uniqueJobs->acquired($this->name, $this->owner, $this->client, $this->seconds > 0 ? null : $this->forever);
-		return true;
+		$complete = false;
+		try {
+			$complete = $this->extend($this->owner, $this->seconds) && ($this->permit === null || $this->permit->acquire() !== null);
+		} finally {
+			$complete || $mutex->release();
+		}
+		$complete && $this->uniqueJobs->acquired($this->name, $this->owner, $this->client, $this->seconds > 0 ? null : $this->forever, $this->connection, $this->cachePrefix);
+		return $complete;
+	}
+
+	/** Adds the part of a lease that is too long for the extension. */
+	private function extend(string $token, float $lease): bool
+	{
+		return $lease <= \RedisLock::MAX_TTL || $this->connection->extend($this->cachePrefix . $this->name, $token, $lease);
 	}
 
 	/** The callback's result or exception comes through, whatever happens to the lock afterwards. */
@@ -231,8 +261,7 @@ final class Lock extends BaseLock
 			return $callback();
 		} finally {
 			try {
-				// Nobody reads the answer, so nobody waits for it.
-				$this->mutex->release(confirm: false);
+				$this->mutex->release(confirm: $this->confirmRelease);
 			} catch (RedisLockException $problem) {
 				// The work is done, and the lease will end. It is not worth the result, but somebody should know.
 				self::report($problem);
@@ -286,13 +315,13 @@ final class Lock extends BaseLock
 	 * Laravel's own lock holds for ever if the number is negative, as "$deadline - time()" is after the deadline. That
 	 * blocks everybody, and a lease that is cut short excludes nobody at its end. So neither happens silently.
 	 */
-	private static function leaseSeconds(mixed $value): float
+	private function leaseSeconds(mixed $value): float
 	{
 		$seconds = self::seconds('lease', $value);
-		if ($seconds < 0 || $seconds > \RedisLock::MAX_TTL) {
+		if ($seconds < 0 || $seconds > $this->connection->longestLease()) {
 			throw new InvalidArgumentException(sprintf(
 				'The lease of a lock must be 1 to %d seconds, or 0 for the setting redislock.forever, not %s',
-				\RedisLock::MAX_TTL,
+				$this->connection->longestLease(),
 				var_export($value, true),
 			));
 		}
@@ -307,7 +336,7 @@ final class Lock extends BaseLock
 	private function make(): \RedisLock
 	{
 		try {
-			return $this->client->lock($this->name, $this->lease($this->seconds), autoRelease: false);
+			return $this->client->lock($this->name, min($this->lease($this->seconds), \RedisLock::MAX_TTL), autoRelease: false);
 		} catch (ValueError $problem) {
 			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);
 		}

@@ -112,6 +112,30 @@ final class LockConnection
 		return $packed === $owner ? null : $packed;
 	}
 
+	/** @internal Whether Laravel's own connection reaches the same keys. */
+	public function isSharedWithLaravel(): bool
+	{
+		return $this->servers === null;
+	}
+
+	/** @internal In seconds. Laravel's locks have no limit; only its own connection can go beyond that of the extension. */
+	public function longestLease(): float
+	{
+		return $this->isSharedWithLaravel() ? 1e12 : Extension::MAX_TTL;
+	}
+
+	/** @internal Extends a held lock beyond RedisLock::MAX_TTL. $key includes the cache prefix. */
+	public function extend(string $key, string $token, float $seconds): bool
+	{
+		return (bool) $this->app->make('redis')->connection($this->name)->eval(
+			"if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end redis.call('EXPIRE', KEYS[1], ARGV[2], 'GT') return 1",
+			1,
+			$key,
+			$token,
+			(string) (int) ceil($seconds),
+		);
+	}
+
 	private function resolved(): mixed
 	{
 		$this->redis ??= $this->app->make('redis');

@@ -34,6 +34,8 @@ final class LockStores
 			self::forever($config['forever'] ?? $settings->get('redislock.forever')),
 			$this->app->make(UniqueJobs::class),
 			$this->app->make(LiveLocks::class),
+			self::confirmRelease($config['confirm_release'] ?? $settings->get('redislock.confirm_release') ?? true),
+			in_array('failover', array_column((array) $settings->get('cache.stores'), 'driver'), true),
 		);
 		return $store;
 	}
@@ -85,6 +87,13 @@ final class LockStores
 			$this->app->runningUnitTests() => "For a test, bind RedisLock\\MutexFactory to a RedisLock\\Testing\\FakeClient, or set CACHE_STORE=$able[0] in phpunit.xml",
 			default => "Set CACHE_STORE=$able[0] in .env, or REDISLOCK_STORE=$able[0] if the cache is to stay where it is",
 		});
+	}
+
+	private static function confirmRelease(mixed $value): bool
+	{
+		return ($value === '' ? null : filter_var($value, FILTER_VALIDATE_BOOL, FILTER_NULL_ON_FAILURE)) ?? throw new InvalidArgumentException(
+			'The setting redislock.confirm_release must be true or false, not ' . json_encode($value, JSON_PARTIAL_OUTPUT_ON_ERROR),
+		);
 	}
 
 	private static function forever(mixed $seconds): float

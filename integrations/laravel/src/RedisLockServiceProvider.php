@@ -15,6 +15,7 @@ use Illuminate\Queue\Events\JobQueueing;
 use Illuminate\Queue\Events\JobTimedOut;
 use Illuminate\Queue\Events\WorkerStarting;
 use Illuminate\Queue\Queue;
+use Illuminate\Queue\Worker;
 use Illuminate\Support\Arr;
 use Illuminate\Support\ServiceProvider;
 use RedisLock\Client;
@@ -62,6 +63,10 @@ final class RedisLockServiceProvider extends ServiceProvider
 		$events->listen(JobExceptionOccurred::class, static fn (JobExceptionOccurred $event) => app(UniqueJobs::class)->exception($event->job));
 		$events->listen(JobFailed::class, static fn (JobFailed $event) => app(UniqueJobs::class)->failed($event->job));
 		$events->listen(JobTimedOut::class, static function (): void {
+			if (!(Worker::$killOnTimeout ?? true)) {
+				// Laravel 13 throws into the job instead. The job may catch that and go on, so it keeps its locks.
+				return;
+			}
 			// The worker kills itself next, by a signal that leaves no time for anything else.
 			Fences::releaseAll();
 			app(LiveLocks::class)->releaseAll();

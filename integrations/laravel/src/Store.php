@@ -3,9 +3,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
+use Illuminate\Cache\FailoverStore;
+use Illuminate\Cache\Limiters\ConcurrencyLimiter;
 use Illuminate\Cache\RedisStore;
 use Illuminate\Support\Str;
 use RedisLock\Client;
+use RedisLock\Mutex;
 use RedisLock\Semaphore;
 
 /** Laravel's Redis cache store, with the locks of the extension. */
@@ -13,6 +16,9 @@ final class Store extends RedisStore
 {
 	/** Laravel makes these names itself, one for each job or cache entry, and nobody reads their fences. */
 	private const WITHOUT_FENCES = ['laravel_unique_job:', 'illuminate:cache:flexible:lock:'];
+
+	/** Enough stack frames to see through memo() and failover stores, also when one wraps the other. */
+	private const WRAPPER_DEPTH = 12;
 
 	private LockConnection $locks;
 
@@ -22,9 +28,15 @@ final class Store extends RedisStore
 
 	private LiveLocks $liveLocks;
 
+	private bool $confirmRelease;
+
+	private bool $inFailover;
+
 	/** @internal */
-	public function setLocks(LockConnection $locks, float $forever, UniqueJobs $uniqueJobs, LiveLocks $liveLocks): void
+	public function setLocks(LockConnection $locks, float $forever, UniqueJobs $uniqueJobs, LiveLocks $liveLocks, bool $confirmRelease = true, bool $inFailover = false): void
 	{
+		$this->confirmRelease = $confirmRelease;
+		$this->inFailover = $inFailover;
 		$this->locks = $locks;
 		$this->forever = $forever;
 		$this->uniqueJobs = $uniqueJobs;
@@ -39,8 +51,14 @@ final class Store extends RedisStore
 	public function lock($name, $seconds = 0, $owner = null): Lock
 	{
 		$name = (string) $name;
-		return new Lock(
-			$this->locks->client($this->getPrefix(), !Str::startsWith($name, self::WITHOUT_FENCES)),
+		if ($this->inFailover && $this->locks->isSharedWithLaravel() && CallStack::find(FailoverStore::class, 'attemptOnAllStores', self::WRAPPER_DEPTH)) {
+			// The failover store moves on only if this method throws, as Laravel's does when phpredis cannot connect.
+			$this->lockConnection();
+		}
+		// memo(), tags() and the failover store use Laravel's own funnel, which only asks this store for its slot locks.
+		$funnel = $owner === null ? null : CallStack::find(ConcurrencyLimiter::class, 'acquire', self::WRAPPER_DEPTH);
+		$lock = new Lock(
+			$this->locks->client($this->getPrefix(), $funnel === null && !Str::startsWith($name, self::WITHOUT_FENCES)),
 			$name,
 			$seconds,
 			$owner === null ? null : (string) $owner,
@@ -48,7 +66,10 @@ final class Store extends RedisStore
 			$this->locks,
 			$this->uniqueJobs,
 			$this->liveLocks,
+			$this->confirmRelease,
+			$this->getPrefix(),
 		);
+		return $funnel === null ? $lock : $lock->asFunnelSlot(FunnelLimiter::permitFor($funnel, $this));
 	}
 
 	/**
@@ -75,6 +96,18 @@ final class Store extends RedisStore
 	public function semaphore(string $name, int $limit, float $lease, float $renewFor = 0.0): Semaphore
 	{
 		return $this->locks->client($this->getPrefix(), false)->semaphore("$name:semaphore", $limit, $lease == 0 ? $this->forever : $lease, renewFor: $renewFor);
+	}
+
+	/** @internal One of the numbered locks of Laravel's funnel. It is released if the process exits. */
+	public function funnelSlot(string $name, float $lease): Mutex
+	{
+		return $this->locks->client($this->getPrefix(), false)->lock($name, $lease == 0 ? $this->forever : $lease);
+	}
+
+	/** @internal The setting confirm_release. */
+	public function confirmsRelease(): bool
+	{
+		return $this->confirmRelease;
 	}
 
 	/** The text before the name of every lock in Redis: what the command-line tool takes as --prefix. */

@@ -28,10 +28,10 @@ final class UniqueJobs
 	/** A job that was not pushed after all leaves an entry. They are few, and small. */
 	private const MOST = 1000;
 
-	/** @var array<string, array{string, Client, ?float}> name => owner, client, lease: taken, and the job is not in the queue yet */
+	/** @var array<string, array{string, Client, ?float, ?LockConnection, string}> name => the arguments of acquired(): taken, and the job is not in the queue yet */
 	private array $acquired = [];
 
-	/** @var WeakMap<object, array{string, string, Client, ?float}> job => name, owner, client, lease: about to be pushed */
+	/** @var WeakMap<object, array{string, string, Client, ?float, ?LockConnection, string}> job => the arguments of acquired(): about to be pushed */
 	private WeakMap $pushed;
 
 	/** @var WeakMap<Job, array{string, string}> name and owner: of the jobs that are being processed, one inside of the other */
@@ -48,13 +48,13 @@ final class UniqueJobs
 	}
 
 	/** @param float|null $lease for a lock that shall last as long as it can; null: the application has said how long it lasts */
-	public function acquired(string $name, string $owner, Client $client, ?float $lease): void
+	public function acquired(string $name, string $owner, Client $client, ?float $lease, ?LockConnection $connection = null, string $cachePrefix = ''): void
 	{
 		if (!str_starts_with($name, self::PREFIX)) {
 			return;
 		}
 		unset($this->acquired[$name]);
-		$this->acquired[$name] = [$owner, $client, $lease];
+		$this->acquired[$name] = [$owner, $client, $lease, $connection, $cachePrefix];
 		if (count($this->acquired) > self::MOST) {
 			unset($this->acquired[array_key_first($this->acquired)]);
 		}
@@ -74,9 +74,9 @@ final class UniqueJobs
 		if (!isset($this->acquired[$name])) {
 			return [];
 		}
-		[$owner, $client, $lease] = $this->acquired[$name];
+		[$owner] = $this->acquired[$name];
+		$this->pushed[$command] = [$name, ...$this->acquired[$name]];
 		unset($this->acquired[$name]);
-		$this->pushed[$command] = [$name, $owner, $client, $lease];
 		return [self::FIELD => ['name' => $name, 'owner' => $owner]];
 	}
 
@@ -88,11 +88,15 @@ final class UniqueJobs
 	 */
 	public function pushing(object $job, int $delay): void
 	{
-		[$name, $owner, $client, $lease] = $this->pushed[$job] ?? [null, null, null, null];
+		[$name, $owner, $client, $lease, $connection, $cachePrefix] = $this->pushed[$job] ?? null;
 		if ($lease === null || $delay <= 0) {
 			return;
 		}
 		try {
+			if ($delay + $lease > \RedisLock::MAX_TTL && $connection?->isSharedWithLaravel()) {
+				$connection->extend($cachePrefix . $name, $owner, $delay + $lease);
+				return;
+			}
 			$delay <= \RedisLock::MAX_TTL || throw new InvalidArgumentException(sprintf(
 				'The unique job %s is delayed for %d seconds, but its lock can last %d seconds at most. Dispatch it later, or set its uniqueFor: after that many seconds another one can be dispatched',
 				$job::class,

@@ -55,7 +55,7 @@ final class ConnectionSettingsTest extends ApplicationTestCase
 		$this->assertSame($dsn, ConnectionSettings::of($redis, 'default')->dsn());
 		// The extension takes it, as far as this build can do TLS.
 		try {
-			$this->assertInstanceOf(Client::class, new Client($dsn));
+			new Client($dsn);
 		} catch (\ValueError $problem) {
 			$this->assertStringStartsWith('rediss://', $dsn);
 			$this->assertStringContainsString('TLS', $problem->getMessage());
@@ -202,8 +202,8 @@ final class ConnectionSettingsTest extends ApplicationTestCase
 			try {
 				$use();
 				$this->fail('it did not notice');
-			} catch (FailureException) {
-				$this->addToAssertionCount(1);
+			} catch (FailureException $problem) {
+				$this->assertStringContainsString('127.0.0.1:1', $problem->getMessage());
 			}
 		}
 		config(['redislock.retry_for' => 0]);
@@ -217,7 +217,7 @@ final class ConnectionSettingsTest extends ApplicationTestCase
 	{
 		$redis = $this->redis();
 		$redis->rawCommand('ACL', 'SETUSER', $this->id, 'on', '>s', '~*', '&*', '+@all');
-		config(['database.redis.acl' => ['username' => $this->id, 'password' => 's', 'host' => '127.0.0.1', 'port' => $_SERVER['TEST_REDIS_PORT']], 'cache.stores.acl' => ['driver' => 'redislock', 'connection' => 'acl']]);
+		config(['database.redis.acl' => ['username' => $this->id, 'password' => 's', 'host' => '127.0.0.1', 'port' => $_SERVER['TEST_REDIS_PORT']], 'cache.stores.acl' => ['driver' => 'redislock', 'connection' => 'acl', 'confirm_release' => false]]);
 		$reports = $this->collectReports();
 		$forbid = fn () => $redis->rawCommand('ACL', 'SETUSER', $this->id, '-evalsha', '-eval');
 		// The release is written on a connection that works, and nobody waits for the error. It is counted as it is read.

@@ -495,7 +495,7 @@ final class FencedTest extends QueueTestCase
 				$use();
 				$this->fail('it was taken');
 			} catch (InvalidArgumentException $problem) {
-				$this->assertNotSame('', $problem->getMessage());
+				$this->assertMatchesRegularExpression('/name|The (lease|number of jobs|wait|grace time) must be|back to the queue/', $problem->getMessage());
 			}
 		}
 		foreach (['lease' => 0, 'wait' => 'long', 'release_after' => [5, 4]] as $setting => $value) {

@@ -63,10 +63,35 @@ final class LockTest extends ApplicationTestCase
 		];
 	}
 
+	/** Only a caller that waits for the answer can learn that the paused server gives none. */
+	#[DataProvider('waysToIgnoreTheRelease')]
+	public function testAReleaseIsAwaitedByDefault(\Closure $run, string $name): void
+	{
+		$problems = $this->collectReports();
+		$redis = $this->redis();
+		try {
+			$run(fn () => $redis->rawCommand('CLIENT', 'PAUSE', '60000', 'WRITE'));
+		} catch (RedisLock\FailureException $problem) {
+			$problems[] = $problem;
+		} finally {
+			$redis->rawCommand('CLIENT', 'UNPAUSE');
+		}
+		$this->assertCount(1, $problems);
+		$this->assertStringStartsWith('release was sent, and its outcome is unknown', $problems[0]->getMessage());
+	}
+
+	public function testConfirmReleaseMustBeABoolean(): void
+	{
+		config(['redislock.confirm_release' => 'sometimes']);
+		$this->expectExceptionMessage('redislock.confirm_release must be true or false, not "sometimes"');
+		Cache::lock('a');
+	}
+
 	/** The server runs no script from the end of the work on. So whoever waited for the release would fail. */
 	#[DataProvider('waysToIgnoreTheRelease')]
 	public function testNobodyWaitsForAReleaseWhoseAnswerNobodyReads(\Closure $run, string $name): void
 	{
+		config(['redislock.confirm_release' => false]);
 		$reports = $this->collectReports();
 		$redis = $this->redis();
 		$released = RedisLock::stats()['released'];
@@ -242,7 +267,8 @@ final class LockTest extends ApplicationTestCase
 		$lock->get();
 		$lock->refresh(0);
 		$this->assertEqualsWithDelta(86400, $ttl('b'), 300);
-		Cache::lock('fraction', 0.25)->get();
+		$this->assertTrue(Cache::lock('fraction', 0.25)->get());
+		$this->assertNotSame(-0.001, $ttl('fraction'), 'it has no lease');
 		$this->assertLessThanOrEqual(1, $ttl('fraction'));
 
 		config(['redislock.forever' => 7200, 'cache.stores.own' => ['driver' => 'redislock', 'forever' => 3600, 'prefix' => "$this->id:"]]);
@@ -288,6 +314,8 @@ final class LockTest extends ApplicationTestCase
 	/** Laravel's own lock would be held for ever after "$deadline - time()" became negative. */
 	public function testALeaseThatCannotBeIsRefused(): void
 	{
+		// With servers of its own, the store cannot go beyond the limit of the extension.
+		config(['cache.stores.redislock.servers' => "redis://127.0.0.1:$_SERVER[TEST_REDIS_PORT]"]);
 		$lock = Cache::lock('a', 10);
 		foreach ([-1, -0.5, 2678401, 99999999, PHP_INT_MAX, INF] as $seconds) {
 			foreach ([fn () => Cache::lock('a', $seconds), fn () => $lock->refresh($seconds)] as $use) {
@@ -347,7 +375,7 @@ final class LockTest extends ApplicationTestCase
 				Cache::lock($name, 10)->get();
 				$this->fail("took the name $name");
 			} catch (InvalidArgumentException $exception) {
-				$this->assertNotSame('', $exception->getMessage());
+				$this->assertStringContainsString('name', $exception->getMessage());
 			}
 		}
 		try {

@@ -166,9 +166,9 @@ final class UniqueJobTest extends QueueTestCase
 		$this->assertSame(1, $this->jobsInQueue());
 		$this->assertSame($owner, $this->assertLocked($name));
 
-		// The longest lease there is.
+		// Longer than the extension's longest lease.
 		dispatch((new UniqueJob('b'))->delay(now()->addDays(30)->addHours(20)));
-		$this->assertEqualsWithDelta(31 * 86400, $this->redis()->pttl($this->key(self::uniqueName(new UniqueJob('b')))) / 1000, 300);
+		$this->assertEqualsWithDelta(31 * 86400 + 20 * 3600, $this->redis()->pttl($this->key(self::uniqueName(new UniqueJob('b')))) / 1000, 300);
 		$this->assertSame(2, $this->jobsInQueue());
 
 		// The application has said how long.
@@ -182,6 +182,7 @@ final class UniqueJobTest extends QueueTestCase
 	#[DataProvider('queues')]
 	public function testADelayThatNoLockOutlives(string $queue): void
 	{
+		config(['cache.stores.redislock.servers' => "redis://127.0.0.1:$_SERVER[TEST_REDIS_PORT]"]);
 		$this->useQueue($queue);
 		foreach ([
 			0 => 'UniqueJob is delayed for 2764800 seconds, but its lock can last 2678400',
@@ -244,11 +245,10 @@ final class UniqueJobTest extends QueueTestCase
 		config(['queue.default' => 'sync']);
 		$name = self::uniqueName(new UniqueJob('a'));
 		foreach ([[], ['throw it'], ['fail']] as $steps) {
-			try {
+			$thrown = rescue(static function () use ($steps): void {
 				dispatch(new UniqueJob('a', [$steps]));
-			} catch (\RuntimeException) {
-				$this->assertSame(['throw it'], $steps);
-			}
+			}, static fn ($problem) => $problem->getMessage(), false);
+			$this->assertSame($steps === ['throw it'] ? 'it' : null, $thrown);
 			$this->assertHeard('begun', 'a');
 			$this->assertFree($name);
 			// The job is over: an operator can delete the lock of the next one.

@@ -11,6 +11,10 @@ if (($now = getenv('TEST_NOW')) !== false) {
 	Carbon::setTestNow($now);
 }
 
+if (getenv('TEST_SURVIVE_TIMEOUT')) {
+	Illuminate\Queue\Worker::$killOnTimeout = false;
+}
+
 return Application::configure(basePath: dirname(__DIR__))
 	->withRouting(commands: __DIR__ . '/../routes/console.php')
 	->withMiddleware(static function (Middleware $middleware): void {
