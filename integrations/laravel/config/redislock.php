@@ -34,6 +34,9 @@ return [
 		// If the lock is not to be had, the job goes back to the queue for about this many seconds: the first time,
 		// and at most. It doubles from one attempt to the next.
 		'release_after' => [1, 60],
+		// Seconds in which a job that has lost its lock must reach a checkpoint, such as a query. Then it is interrupted,
+		// and its worker exits. INF: never interrupt.
+		'grace' => 1,
 	],
 
 	/*

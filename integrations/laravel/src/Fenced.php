@@ -14,6 +14,8 @@ use Illuminate\Support\InteractsWithTime;
 use InvalidArgumentException;
 use LogicException;
 use RedisLock\FailureException;
+use RedisLock\Laravel\Loss\Attempt;
+use RedisLock\Laravel\Loss\Checkpoints;
 use RedisLock\LostException;
 use RedisLock\NotAcquiredException;
 use UnitEnum;
@@ -24,7 +26,7 @@ use ValueError;
  *
  * The name is that of Cache::lock(), as it is: jobs of different classes, commands and requests that use the same name
  * exclude each other. The lease renews itself while the job runs, until the job's timeout. If the lock is lost all the
- * same, the job gets a LostException.
+ * same, the job gets a LostException at its next checkpoint.
  */
 final class Fenced
 {
@@ -42,6 +44,9 @@ final class Fenced
 
 	/** @var array{int, int}|null seconds: the first time, and at most */
 	private ?array $releaseAfter = null;
+
+	/** Unset by default, so that workers on 1.0.0 can unserialize the middleware without a deprecation. */
+	private float $grace;
 
 	private bool $release = true;
 
@@ -118,6 +123,28 @@ final class Fenced
 	}
 
 	/**
+	 * How long a job that has lost its lock gets to reach a checkpoint. Then it is interrupted, and its worker exits.
+	 *
+	 * @param int|float $seconds INF: never interrupt. The setting redislock.fenced.grace is the default
+	 * @return $this
+	 */
+	public function interruptAfter(int|float $seconds): static
+	{
+		$this->grace = self::validGrace('The grace time', $seconds);
+		return $this;
+	}
+
+	/**
+	 * Marks a place where the running job can stop safely. It does nothing outside of a fenced job.
+	 *
+	 * @throws LostException if the job has lost one of its locks
+	 */
+	public static function checkpoint(): void
+	{
+		Checkpoints::reach();
+	}
+
+	/**
 	 * The cache store that has the lock. Its driver must be "redislock".
 	 *
 	 * @return $this
@@ -146,6 +173,9 @@ final class Fenced
 		// Laravel's own timeout comes first, if it can.
 		$renewFor = $renews ? min(Extension::MAX_TTL, $lease + ($timeout > 0 ? $timeout : (float) config('redislock.forever'))) : 0.0;
 		$wait = $this->wait ?? self::valid('redislock.fenced.wait', config('redislock.fenced.wait'), 0, Extension::MAX_WAIT);
+		$grace = $this->grace ?? self::validGrace('redislock.fenced.grace', config('redislock.fenced.grace') ?? 1);
+		// A job that has lost its lock must not wait for the lock of a job that it runs.
+		Checkpoints::reach();
 		try {
 			$lock = app(LockStores::class)->fenced($this->store, $this->name, $lease, $renewFor, $this->limit);
 		} catch (ValueError $problem) {
@@ -158,23 +188,11 @@ final class Fenced
 				return null;
 			}
 			$start = hrtime(true);
-			$told = $done = false;
-			$result = null;
+			$attempt = new Attempt($lock, $this->name);
 			try {
-				return $lock->guard(static function () use ($next, $job, &$result, &$done): mixed {
-					$result = $next($job);
-					$done = true;
-					return $result;
-				});
-			} catch (LostException $problem) {
-				if ($done) {
-					// It came too late to save any work, and must not have the job done again.
-					return $result;
-				}
-				$told = true;
-				throw $problem;
+				return $attempt->run($job, $next, $grace);
 			} finally {
-				Fences::giveBack($lock, $this->name, $lease, (hrtime(true) - $start) / 1e9, $told);
+				Fences::giveBack($lock, $this->name, $lease, (hrtime(true) - $start) / 1e9, $attempt->stopped);
 			}
 		} finally {
 			Fences::remove($job, $this->name);
@@ -232,6 +250,11 @@ final class Fenced
 		$delay = (int) min($most, $first * 2 ** min(max($job->attempts(), 1) - 1, 30));
 		// Those who came together shall not come together again.
 		$job->release(random_int((int) ceil($delay / 2), $delay));
+	}
+
+	private static function validGrace(string $what, mixed $seconds): float
+	{
+		return $seconds === INF ? INF : self::valid($what, $seconds, 0, Extension::MAX_WAIT, ' seconds, or INF');
 	}
 
 	private static function valid(string $what, mixed $seconds, int $least, float $most, string $unit = ' seconds'): float

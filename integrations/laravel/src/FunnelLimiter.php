@@ -6,6 +6,7 @@ namespace RedisLock\Laravel;
 use Illuminate\Cache\Limiters\ConcurrencyLimiter;
 use Illuminate\Cache\Limiters\LimiterTimeoutException;
 use InvalidArgumentException;
+use RedisLock\Laravel\Loss\Checkpoints;
 use RedisLock\Mutex;
 use RedisLock\RedisLockException;
 use RedisLock\Semaphore;
@@ -69,6 +70,7 @@ final class FunnelLimiter extends ConcurrencyLimiter
 	/** @return Mutex|null the slot; null if the funnel is full */
 	private function enter(?Semaphore $permit, float $deadline): ?Mutex
 	{
+		Checkpoints::reach();
 		$wait = min(max($deadline - hrtime(true) / 1e9, 0), Extension::MAX_WAIT);
 		try {
 			if ($permit !== null && !$permit->isHeld() && !$this->take($permit, $wait)) {

@@ -8,6 +8,8 @@ use Illuminate\Database\Connection;
 use Illuminate\Support\Facades\DB;
 use LogicException;
 use PDOException;
+use RedisLock\Laravel\Loss\Checkpoints;
+use RedisLock\LostException;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
 
@@ -18,10 +20,12 @@ trait HasFence
 	 * The fencing token of the lock under which handle() runs: larger than that of every job that had the lock before.
 	 *
 	 * @param string|null $name the lock, if the job has more than one
+	 * @throws LostException if the lock is lost
 	 * @throws LogicException outside of handle(), or without the middleware
 	 */
 	public function fence(?string $name = null): int
 	{
+		Checkpoints::reach();
 		return (int) Fences::of($this, $name)->fence();
 	}
 
@@ -40,6 +44,7 @@ trait HasFence
 	 */
 	public function fencedTransaction(Closure $callback, int $attempts = 1, ?string $connection = null): mixed
 	{
+		Checkpoints::reach();
 		$fences = Fences::exclusive($this);
 		class_exists(FenceGuard::class) || throw new LogicException('fencedTransaction() needs the package redislock/pdo: composer require redislock/pdo');
 		return DB::connection($connection)->transaction(static function (Connection $db) use ($fences, $callback): mixed {

@@ -39,11 +39,6 @@ final class LocalFence
 		return null;
 	}
 
-	public function guard(callable $callback): mixed
-	{
-		return $callback();
-	}
-
 	public function release(bool $confirm = true): bool
 	{
 		return (bool) $this->lock?->release();

@@ -9,6 +9,7 @@ use Illuminate\Contracts\Cache\LockTimeoutException;
 use Illuminate\Contracts\Debug\ExceptionHandler;
 use InvalidArgumentException;
 use RedisLock\Client;
+use RedisLock\Laravel\Loss\Checkpoints;
 use RedisLock\RedisLockException;
 use RedisLock\Semaphore;
 use Throwable;
@@ -216,6 +217,7 @@ final class Lock extends BaseLock
 
 	private function take(float $wait): bool
 	{
+		Checkpoints::reach();
 		// An object that holds the lock is like any other holder. It must not lose what it needs to give it back.
 		$mutex = $this->mutex->isHeld() ? $this->make() : $this->mutex;
 		$taken = $this->taken;

@@ -54,6 +54,7 @@ final class RedisLockServiceProvider extends ServiceProvider
 
 	public function boot(Dispatcher $events): void
 	{
+		Loss\Hooks::register($events);
 		// Asked for when they are needed, so that an application in tests, which comes and goes, is not kept.
 		Queue::createPayloadUsing(static fn ($connection, $queue, array $payload): array =>
 			app()->bound(UniqueJobs::class) ? app(UniqueJobs::class)->payload($payload) : []);

@@ -8,6 +8,7 @@ use Illuminate\Cache\Limiters\ConcurrencyLimiter;
 use Illuminate\Cache\RedisStore;
 use Illuminate\Support\Str;
 use RedisLock\Client;
+use RedisLock\Laravel\Loss\Checkpoints;
 use RedisLock\Mutex;
 use RedisLock\Semaphore;
 
@@ -79,6 +80,25 @@ final class Store extends RedisStore
 	public function restoreLock($name, $owner): Lock
 	{
 		return $this->lock($name, 0, $owner);
+	}
+
+	/** Laravel fires no event before this method and the next two. */
+	public function add($key, $value, $seconds)
+	{
+		Checkpoints::reach();
+		return parent::add($key, $value, $seconds);
+	}
+
+	public function increment($key, $value = 1)
+	{
+		Checkpoints::reach();
+		return parent::increment($key, $value);
+	}
+
+	public function decrement($key, $value = 1)
+	{
+		Checkpoints::reach();
+		return parent::decrement($key, $value);
 	}
 
 	/** The client that makes the locks of this store: the same names, so also the same locks. */

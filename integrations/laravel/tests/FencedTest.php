@@ -184,7 +184,7 @@ final class FencedTest extends QueueTestCase
 		$this->assertTrue($next->block(30));
 		$worker->signal(SIGCONT);
 		$this->assertSame(LostException::class, $this->assertHeard('failed', 'a')['problem']);
-		$this->assertSame(0, $worker->wait(), $worker->output());
+		$this->assertSame(1, $worker->wait(), $worker->output());
 		$this->assertTrue($next->isOwnedByCurrentProcess());
 		$this->assertStringNotContainsString('was lost before the job was done', (string) file_get_contents($this->environment()['TEST_LOG']), 'reported twice');
 	}
@@ -483,6 +483,8 @@ final class FencedTest extends QueueTestCase
 			fn () => (new Fenced('a'))->expireAfter(0),
 			fn () => (new Fenced('a'))->expireAfter(NAN),
 			fn () => (new Fenced('a'))->expireAfter(2678401),
+			fn () => (new Fenced('a'))->interruptAfter(-1),
+			fn () => (new Fenced('a'))->interruptAfter(NAN),
 			fn () => (new Fenced('a'))->atMost(0),
 			fn () => (new Fenced('a'))->atMost(1001),
 			fn () => (new Fenced('a'))->waitFor(-1),
@@ -498,7 +500,7 @@ final class FencedTest extends QueueTestCase
 				$this->assertMatchesRegularExpression('/name|The (lease|number of jobs|wait|grace time) must be|back to the queue/', $problem->getMessage());
 			}
 		}
-		foreach (['lease' => 0, 'wait' => 'long', 'release_after' => [5, 4]] as $setting => $value) {
+		foreach (['lease' => 0, 'wait' => 'long', 'grace' => 'never', 'release_after' => [5, 4]] as $setting => $value) {
 			$before = config("redislock.fenced.$setting");
 			config(["redislock.fenced.$setting" => $value]);
 			Cache::lock('held', 100)->get();

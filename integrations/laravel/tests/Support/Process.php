@@ -50,17 +50,19 @@ final class Process
 	public function wait(int $patience = 60): int
 	{
 		$end = hrtime(true) + $patience * 1e9;
-		while ($this->status === null) {
-			$status = proc_get_status($this->process);
-			if (!$status['running']) {
-				$this->status = $status['signaled'] ? -$status['termsig'] : $status['exitcode'];
-			} elseif (hrtime(true) > $end) {
-				throw new RuntimeException('it does not end: ' . $this->output());
-			} else {
-				usleep(5000);
-			}
+		while (!$this->hasEnded()) {
+			hrtime(true) <= $end || throw new RuntimeException('it does not end: ' . $this->output());
+			usleep(5000);
 		}
 		return $this->status;
+	}
+
+	public function hasEnded(): bool
+	{
+		if ($this->status === null && !($status = proc_get_status($this->process))['running']) {
+			$this->status = $status['signaled'] ? -$status['termsig'] : $status['exitcode'];
+		}
+		return $this->status !== null;
 	}
 
 	public function output(): string

@@ -31,6 +31,8 @@ Artisan::command('test:block {name} {number} {--alarm}', function (): int {
 	return 0;
 });
 
+Artisan::command('test:work', fn () => $this->call('queue:work', ['--max-jobs' => 1]));
+
 Artisan::command('test:funnel {name} {number}', function (): void {
 	Cache::funnel($this->argument('name'))->limit(2)->block(100)->then(fn () => Channel::say('got it', ['number' => $this->argument('number')]));
 });

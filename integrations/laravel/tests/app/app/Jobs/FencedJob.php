@@ -5,6 +5,7 @@ namespace App\Jobs;
 
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Queue\Queueable;
+use RedisLock\Client;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\HasFence;
 use Throwable;
@@ -28,6 +29,8 @@ final class FencedJob implements ShouldQueue
 
 	public ?int $limit = null;
 
+	public ?float $grace = null;
+
 	public ?int $timeout = null;
 
 	/** @return list<Fenced> */
@@ -38,6 +41,7 @@ final class FencedJob implements ShouldQueue
 			$this->dontRelease && $fenced->dontRelease();
 			$this->limit === null || $fenced->atMost($this->limit);
 			$this->store === null || $fenced->onStore($this->store);
+			$this->grace === null || $fenced->interruptAfter($this->grace);
 			return $fenced;
 		}, $this->names);
 	}
@@ -55,6 +59,16 @@ final class FencedJob implements ShouldQueue
 	private function renew(string $seconds): void
 	{
 		$this->say('renewed', ['renewed' => $this->renewFence((float) $seconds), 'remaining' => $this->fenceRemaining()]);
+	}
+
+	/** Goes on without a checkpoint after the renewal thread has noticed the loss. */
+	private function outliveLock(): void
+	{
+		app(Client::class)->forceRelease($this->names[0]);
+		for ($after = 0; $after < 20; $after += (int) ($this->fenceRemaining() === 0.0)) {
+			usleep(10_000);
+		}
+		$this->say('not interrupted');
 	}
 
 	/** Sends a copy of itself, as a job does that works in portions. */

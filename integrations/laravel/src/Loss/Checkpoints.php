@@ -1,0 +1,93 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Loss;
+
+use Closure;
+use Illuminate\Broadcasting\PendingBroadcast;
+use Illuminate\Cache\Lock;
+use Illuminate\Contracts\Queue\Job;
+use Illuminate\Database\DatabaseTransactionsManager;
+use Illuminate\Foundation\Bus\PendingDispatch;
+use Illuminate\Queue\Queue;
+use RedisLock\GuardedMutex;
+use RedisLock\LostException;
+
+/**
+ * Stops one running job at a checkpoint once its lock is lost.
+ *
+ * @internal
+ */
+final class Checkpoints
+{
+	/**
+	 * Methods that must finish once begun. Stopping in them would drop the afterCommit work of committed data, leave
+	 * a lock behind, or leave a job half queued or half failed.
+	 */
+	private const MUST_FINISH = [
+		DatabaseTransactionsManager::class => ['commit', 'rollback'],
+		Job::class => ['delete', 'release', 'fail'],
+		Lock::class => ['acquire', 'release', 'forceRelease'],
+		Queue::class => ['enqueueUsing'],
+		'Illuminate\Bus\DebounceLock' => ['acquire', 'release'],
+	];
+
+	/** The destructors of these classes do ordinary work, not cleanup. */
+	private const DISPATCHERS = [PendingDispatch::class, PendingBroadcast::class];
+
+	/** @var array<int, self> outermost first. A lock ignores checkpoints in other fibers. */
+	private static array $active = [];
+
+	/** The first exception that a checkpoint threw into the job. */
+	public ?LostException $thrown = null;
+
+	public function __construct(private readonly GuardedMutex $lock)
+	{
+	}
+
+	/** @throws LostException if the running job, or one that runs it synchronously, has lost a lock */
+	public static function reach(): void
+	{
+		foreach (self::$active as $job) {
+			try {
+				$job->lock->checkpoint(inDestructor: true);
+			} catch (LostException $lost) {
+				if (self::mayStop($lost)) {
+					$job->thrown ??= $lost;
+					throw $lost;
+				}
+			}
+		}
+	}
+
+	/** @param float $grace as in GuardedMutex::guard() */
+	public function guard(Closure $job, float $grace): void
+	{
+		self::$active[spl_object_id($this)] = $this;
+		try {
+			$this->lock->guard($job, $grace);
+		} finally {
+			unset(self::$active[spl_object_id($this)]);
+		}
+	}
+
+	/** Looks at the stack only after a loss, which keeps checkpoints cheap. */
+	private static function mayStop(LostException $lost): bool
+	{
+		foreach ($lost->getTrace() as $frame) {
+			[$class, $method] = [$frame['class'] ?? '', $frame['function']];
+			if ($class === self::class && $method === 'guard') {
+				break;
+			}
+			if ($method === '__destruct' && !in_array($class, self::DISPATCHERS, true)) {
+				return false;
+			}
+			foreach (self::MUST_FINISH as $type => $methods) {
+				if (in_array($method, $methods, true) && is_a($class, $type, true)) {
+					return false;
+				}
+			}
+		}
+		return true;
+	}
+}

@@ -1,0 +1,51 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Loss;
+
+use Illuminate\Database\Connection;
+use Illuminate\Database\DatabaseManager;
+use PDO;
+
+/**
+ * Leaves the database connections usable after a job was stopped.
+ *
+ * @internal
+ */
+final class DatabaseConnections
+{
+	/** @return array<string, Connection> */
+	public static function open(): array
+	{
+		$manager = app()->resolved('db') ? app('db') : null;
+		// Not a mock: an application's test has not told it to expect this call.
+		$real = $manager instanceof DatabaseManager && !$manager instanceof \Mockery\LegacyMockInterface;
+		return $real ? $manager->getConnections() : [];
+	}
+
+	/** @return array<string, int> */
+	public static function transactionLevels(): array
+	{
+		return array_map(static fn (Connection $connection): int => $connection->transactionLevel(), self::open());
+	}
+
+	/** @param array<string, int> $levels from before the job: the transactions of its caller stay open */
+	public static function rollBackTo(array $levels): void
+	{
+		foreach (self::open() as $name => $connection) {
+			rescue(static fn () => $connection->rollBack($levels[$name] ?? 0));
+		}
+	}
+
+	/** Keeps the Connection objects, because the queue holds on to one. They reconnect on their next query. */
+	public static function disconnect(): void
+	{
+		foreach (self::open() as $connection) {
+			// Laravel's count of transactions may be wrong, and a stack trace may keep the PDO and its row locks alive.
+			$pdo = $connection->getRawPdo();
+			rescue(static fn () => $pdo instanceof PDO && $pdo->inTransaction() && $pdo->rollBack(), report: false);
+			$connection->setPdo(null)->setReadPdo(null);
+			rescue(static fn () => app('db.transactions')->rollback((string) $connection->getName(), 0));
+		}
+	}
+}

@@ -1,0 +1,97 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Loss;
+
+use Illuminate\Cache\Events\CacheFailedOver;
+use Illuminate\Cache\Events\CacheFlushing;
+use Illuminate\Cache\Events\ForgettingKey;
+use Illuminate\Cache\Events\RetrievingKey;
+use Illuminate\Cache\Events\RetrievingManyKeys;
+use Illuminate\Cache\Events\WritingKey;
+use Illuminate\Cache\Events\WritingManyKeys;
+use Illuminate\Contracts\Events\Dispatcher;
+use Illuminate\Contracts\Queue\ShouldBeUnique;
+use Illuminate\Database\Connection;
+use Illuminate\Database\Events\ConnectionEstablished;
+use Illuminate\Http\Client\Events\RequestSending;
+use Illuminate\Mail\Events\MessageSending;
+use Illuminate\Notifications\Events\NotificationSending;
+use Illuminate\Queue\Events\QueueFailedOver;
+use Illuminate\Queue\Queue;
+use Illuminate\Redis\Events\CommandExecuted;
+use RedisLock\LostException;
+use WeakMap;
+
+/**
+ * Places checkpoints in Laravel.
+ *
+ * @internal
+ */
+final class Hooks
+{
+	private const EVENTS = [
+		CacheFlushing::class,
+		ForgettingKey::class,
+		RetrievingKey::class,
+		RetrievingManyKeys::class,
+		WritingKey::class,
+		WritingManyKeys::class,
+		RequestSending::class,
+		MessageSending::class,
+		NotificationSending::class,
+	];
+
+	/** @var WeakMap<Connection, true>|null */
+	private static ?WeakMap $hooked = null;
+
+	public static function register(Dispatcher $events): void
+	{
+		$events->listen(self::EVENTS, static fn () => Checkpoints::reach());
+		$events->listen(ConnectionEstablished::class, static fn ($event) => self::hook($event->connection));
+		$events->listen(CommandExecuted::class, static function (CommandExecuted $event): void {
+			RedisConnections::track($event);
+			if (RedisConnections::mayStopAfter($event)) {
+				Checkpoints::reach();
+			}
+		});
+		// The failover drivers catch everything, and would repeat the operation on their next backend.
+		$events->listen([CacheFailedOver::class, QueueFailedOver::class], static function (object $event): void {
+			$problem = $event->exception ?? null;
+			if ($problem instanceof LostException) {
+				throw $problem;
+			}
+		});
+		// Unlike JobQueueing, this also covers bulk and sync dispatches, and comes before the commit for afterCommit.
+		Queue::createPayloadUsing(static function (mixed $connection, mixed $queue, array $payload): array {
+			if (!self::excludesDuplicates($payload['data']['command'] ?? null)) {
+				Checkpoints::reach();
+			}
+			return [];
+		});
+	}
+
+	/** Covers Redis, and database connections that were opened before register(). */
+	public static function beforeJob(): void
+	{
+		foreach (DatabaseConnections::open() as $connection) {
+			self::hook($connection);
+		}
+		RedisConnections::enableEvents();
+	}
+
+	private static function hook(Connection $connection): void
+	{
+		self::$hooked ??= new WeakMap();
+		if (!isset(self::$hooked[$connection])) {
+			self::$hooked[$connection] = true;
+			$connection->beforeExecuting(static fn () => Checkpoints::reach());
+		}
+	}
+
+	/** Such a job has taken its lock by now. If it were not queued, neither it nor its duplicates would run. */
+	private static function excludesDuplicates(mixed $job): bool
+	{
+		return $job instanceof ShouldBeUnique || !empty($job->shouldBeUnique) || !empty($job->debounceOwner);
+	}
+}

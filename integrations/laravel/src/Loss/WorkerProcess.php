@@ -1,0 +1,58 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Loss;
+
+use Illuminate\Console\Application;
+use Illuminate\Console\Command;
+use Illuminate\Mail\MailManager;
+use Illuminate\Queue\Jobs\Job;
+use Illuminate\Queue\Jobs\SyncJob;
+use Illuminate\Queue\Worker;
+use Illuminate\Support\Facades\Log;
+use RedisLock\Laravel\CallStack;
+
+/**
+ * A process that exists only to work off a queue, so it can exit after an interruption and be replaced.
+ *
+ * @internal
+ */
+final class WorkerProcess
+{
+	private function __construct(private readonly Worker $worker, private readonly bool $isDaemon)
+	{
+	}
+
+	/**
+	 * Null if other code would go on in this process after the current job: the caller of a synchronous job, a web
+	 * server such as Octane, or whatever has called queue:work through Artisan::call() or from another command.
+	 */
+	public static function current(): ?self
+	{
+		$daemon = CallStack::find(Worker::class, 'daemon');
+		$worker = $daemon ?? CallStack::find(Worker::class, 'runNextJob');
+		$hasCaller = !app()->runningInConsole()
+			|| CallStack::find(Job::class, 'fire') instanceof SyncJob
+			|| CallStack::find(Application::class, 'call') !== null
+			|| CallStack::find(Command::class, 'runCommand') !== null;
+		return $worker === null || $hasCaller ? null : new self($worker, $daemon !== null);
+	}
+
+	/** Lets Laravel record the failure on fresh connections, and exit before the next job. */
+	public function retire(string $job, string $lock): void
+	{
+		$this->worker->shouldQuit = true;
+		if ($this->isDaemon) {
+			// Some process managers restart a worker only after a failure. Registered late, so that it runs last.
+			app()->terminating(static fn () => app()->terminating(static fn () => exit(Worker::EXIT_ERROR)));
+		}
+		RedisConnections::reset(interrupted: true);
+		DatabaseConnections::disconnect();
+		$mail = app()->resolved('mail.manager') ? app('mail.manager') : null;
+		if ($mail instanceof MailManager) {
+			rescue($mail->forgetMailers(...));
+		}
+		Log::warning("$job lost the lock \"$lock\" and reached no checkpoint in time, so it was interrupted. "
+			. 'This worker exits, because the interruption may have left a library in a broken state');
+	}
+}

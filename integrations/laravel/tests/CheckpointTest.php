@@ -1,0 +1,239 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use App\Events\StockChanged;
+use App\Jobs\FencedJob;
+use App\Jobs\FreeJob;
+use App\Jobs\UniqueJob;
+use Closure;
+use Illuminate\Notifications\AnonymousNotifiable;
+use Illuminate\Notifications\Notification;
+use Illuminate\Queue\Events\JobQueueing;
+use Illuminate\Queue\Jobs\FakeJob;
+use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Event;
+use Illuminate\Support\Facades\Http;
+use Illuminate\Support\Facades\Mail;
+use Illuminate\Support\Facades\Queue;
+use Illuminate\Support\Facades\Redis;
+use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\Group;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\QueueTestCase;
+use RedisLock\LostException;
+
+/** Where a job that has lost its lock stops, and where it must not. Nothing interrupts in the test's own process. */
+final class CheckpointTest extends QueueTestCase
+{
+	private FencedJob $job;
+
+	protected function setUp(): void
+	{
+		parent::setUp();
+		DB::statement('CREATE TABLE notes (note text)');
+		$this->job = new FencedJob('a');
+	}
+
+	public function testNothingHappensAfterTheLoss(): void
+	{
+		Http::fake();
+		Cache::put('kept', 'yes');
+		$notification = new class extends Notification {
+			public function via(): array
+			{
+				return ['mail'];
+			}
+		};
+		$operations = [
+			'query' => fn () => self::note('late'),
+			'new connection' => fn () => DB::connection('sqlite')->select('SELECT 1'),
+			'reconnected' => fn () => DB::reconnect()->select('SELECT 1'),
+			'get' => fn () => Cache::store('array')->get('a'),
+			'many' => fn () => Cache::store('array')->many(['a']),
+			'put' => fn () => Cache::put('a', 1, 100),
+			'putMany' => fn () => Cache::putMany(['a' => 1], 100),
+			'tagged' => fn () => Cache::tags('x')->get('a'),
+			'add' => fn () => Cache::add('a', 1, 100),
+			'increment' => fn () => Cache::increment('a'),
+			'decrement' => fn () => Cache::decrement('a'),
+			'forget' => fn () => Cache::forget('kept'),
+			'lock' => fn () => Cache::lock('other')->get(),
+			'HTTP' => fn () => Http::get('http://127.0.0.1:1/'),
+			'mail' => fn () => Mail::raw('text', fn ($mail) => $mail->to('a@example.test')),
+			'notification' => fn () => (new AnonymousNotifiable())->notify($notification),
+			'dispatch' => fn () => dispatch(new FreeJob('b')),
+			'unique' => fn () => dispatch(new UniqueJob('b')),
+			'sync' => fn () => dispatch_sync(new FreeJob('b')),
+			'bulk' => fn () => Queue::bulk([new FreeJob('b')]),
+			'broadcast' => fn () => broadcast(new StockChanged()),
+			'fence' => fn () => $this->job->fence(),
+			'fencedTransaction' => fn () => $this->job->fencedTransaction(fn () => null),
+			'explicit' => Fenced::checkpoint(...),
+		];
+		foreach ($operations as $name => $operation) {
+			$this->assertStopsAt($operation, $name);
+		}
+		$this->assertSame([[], 0], [self::notes(), $this->jobsInQueue()]);
+		$this->assertSame([null, 'yes'], [Cache::get('a'), Cache::get('kept')]);
+		$this->assertCount(0, Mail::getSymfonyTransport()->messages());
+		$this->assertFree(self::uniqueName(new UniqueJob('b')));
+		$this->assertNothingSaid();
+	}
+
+	#[Group('since-12')]
+	public function testFailoverDriversDoNotTakeALossForAnOutage(): void
+	{
+		config(['cache.stores.failover' => ['driver' => 'failover', 'stores' => ['redislock', 'array']]]);
+		$this->assertStopsAt(fn () => Cache::store('failover')->increment('a'));
+		$this->assertNull(Cache::store('array')->get('a'));
+	}
+
+	#[DataProvider('clients')]
+	public function testRedisCommands(string $client): void
+	{
+		$this->useClient($client);
+		Redis::rpush("$this->id:list", 'item');
+		$this->assertStopsAt(function () use (&$replies) {
+			$replies = [Redis::lpop("$this->id:list"), (bool) Redis::set("$this->id:lock", 'me', 'EX', 100, 'NX')];
+			Redis::get('a');
+		});
+		$this->assertSame(['item', true], $replies);
+
+		$this->assertStopsAt(function () {
+			Redis::multi();
+			Redis::set("$this->id:lock", 'changed');
+			self::note('late');
+		});
+		$this->assertSame('me', Redis::get("$this->id:lock"));
+		$this->assertStopsAt(fn () => Redis::pipeline(fn () => self::note('late')));
+		$this->assertSame('me', Redis::get("$this->id:lock"));
+	}
+
+	public function testCleanupCanUseTheDatabaseAndTheQueue(): void
+	{
+		$this->assertStopsAt(function () {
+			new class {
+				public function __destruct()
+				{
+					DB::table('notes')->insert(['note' => 'destructor']);
+				}
+			};
+			try {
+				DB::transaction(fn () => self::note('late'));
+			} catch (LostException $lost) {
+				self::note('catch');
+				dispatch(new FreeJob('b'));
+				throw $lost;
+			} finally {
+				self::note('finally');
+			}
+		});
+		$this->assertSame([['catch', 'destructor', 'finally'], 1], [self::notes(), $this->jobsInQueue()]);
+	}
+
+	public function testOnlyTheTransactionsOfTheJobAreRolledBack(): void
+	{
+		DB::beginTransaction();
+		self::note('caller');
+		$this->assertSame('stopped', $this->fenced(function () {
+			DB::beginTransaction();
+			self::note('job');
+			$this->lose();
+			self::note('late');
+		}));
+		DB::commit();
+		$this->assertSame([0, ['caller']], [DB::transactionLevel(), self::notes()]);
+	}
+
+	public function testCommittedDataKeepsItsAfterCommitWork(): void
+	{
+		$this->useQueue('database');
+		$this->assertSame('done', $this->fenced(fn () => DB::transaction(function () {
+			dispatch(new FreeJob('b'))->afterCommit();
+			DB::afterCommit(fn () => self::note('committed'));
+			$this->lose();
+		})));
+		$this->assertSame([['committed'], 1], [self::notes(), $this->jobsInQueue()]);
+	}
+
+	public function testAUniqueJobThatHasItsLockIsQueued(): void
+	{
+		$this->useQueue('database');
+		Event::listen(JobQueueing::class, fn () => $this->lose());
+		$this->fenced(fn () => dispatch(new UniqueJob('b')));
+		$this->assertSame(1, $this->jobsInQueue());
+	}
+
+	public function testAJobThatSwallowsTheExceptionFailsUnlessItDecidesItself(): void
+	{
+		$this->job->job = new FakeJob();
+		$import = function () {
+			$this->lose();
+			foreach (['one', 'two'] as $row) {
+				rescue(fn () => self::note($row), report: false);
+			}
+		};
+		$this->assertSame('stopped', $this->fenced($import));
+		$this->assertSame('done', $this->fenced(fn () => [$import(), $this->job->release()]));
+		$this->assertSame([], self::notes());
+	}
+
+	public function testNestedJobs(): void
+	{
+		$inner = fn (string $lost) => $this->fenced(fn () => [$this->lose($lost), self::note('inner')], 'b');
+		$this->assertSame('done', $this->fenced(fn () => self::note($inner('b'))));
+		$this->assertSame('stopped', $this->fenced(fn () => self::note($inner('a'))));
+		$this->assertSame(['stopped'], self::notes());
+		$this->assertFree('b');
+	}
+
+	public function testALostPermit(): void
+	{
+		$this->expectException(LostException::class);
+		(new Fenced('a'))->atMost(2)->handle($this->job, function () {
+			$this->store()->client()->forceRelease('a:semaphore');
+			$this->job->renewFence();
+			self::note('late');
+		});
+	}
+
+	private function assertStopsAt(Closure $operation, string $name = ''): void
+	{
+		$this->assertSame('stopped', $this->fenced(function () use ($operation, $name) {
+			$this->lose();
+			$operation();
+			$this->fail("the job went on: $name");
+		}));
+	}
+
+	private function fenced(Closure $work, string $name = 'a'): string
+	{
+		try {
+			(new Fenced($name))->interruptAfter(0)->handle($this->job, function () use ($work) {
+				$work();
+			});
+			return 'done';
+		} catch (LostException) {
+			return 'stopped';
+		}
+	}
+
+	private function lose(string $name = 'a'): void
+	{
+		$this->store()->client()->forceRelease($name);
+		$this->assertFalse($this->job->renewFence(name: $name));
+	}
+
+	private static function note(string $note): void
+	{
+		DB::table('notes')->insert(['note' => $note]);
+	}
+
+	private static function notes(): array
+	{
+		return DB::table('notes')->orderBy('note')->pluck('note')->all();
+	}
+}
