@@ -54,7 +54,7 @@ final class LockStores
 	 * @param string|null $name a cache store, as in get()
 	 * @param int|null $limit how many may hold it at the same time; null: a lock
 	 */
-	public function fenced(?string $name, string $lock, float $lease, float $renewFor, ?int $limit): Mutex|LocalFence
+	public function fenced(?string $name, string $lock, float $lease, float $renewFor = 0.0, ?int $limit = null): Mutex|LocalFence
 	{
 		if ($this->app->runningUnitTests()) {
 			$store = $this->repository($name)->getStore();

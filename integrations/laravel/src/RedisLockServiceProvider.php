@@ -19,6 +19,7 @@ use Illuminate\Queue\Worker;
 use Illuminate\Support\Arr;
 use Illuminate\Support\ServiceProvider;
 use RedisLock\Client;
+use RedisLock\LockProvider;
 use RedisLock\MutexFactory;
 
 /** Adds the cache driver "redislock". Laravel finds this class by itself. */
@@ -33,6 +34,7 @@ final class RedisLockServiceProvider extends ServiceProvider
 		// Those who ask for them get the client of the store that has the locks.
 		$this->app->bindIf(Client::class, static fn (Application $app) => $app->make(LockStores::class)->get()->client());
 		$this->app->bindIf(MutexFactory::class, Client::class);
+		$this->app->bindIf(LockProvider::class, Client::class);
 		$this->callAfterResolving('cache', static function (CacheManager $cache, Application $app): void {
 			// Laravel binds the closure to its CacheManager, so it must not be static.
 			$cache->extend('redislock', function (Application $app, array $config): Repository {

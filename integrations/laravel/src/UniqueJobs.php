@@ -48,7 +48,7 @@ final class UniqueJobs
 	}
 
 	/** @param float|null $lease for a lock that shall last as long as it can; null: the application has said how long it lasts */
-	public function acquired(string $name, string $owner, Client $client, ?float $lease, ?LockConnection $connection = null, string $cachePrefix = ''): void
+	public function acquired(string $name, string $owner, ?Client $client = null, ?float $lease = null, ?LockConnection $connection = null, string $cachePrefix = ''): void
 	{
 		if (!str_starts_with($name, self::PREFIX)) {
 			return;
@@ -89,7 +89,7 @@ final class UniqueJobs
 	public function pushing(object $job, int $delay): void
 	{
 		[$name, $owner, $client, $lease, $connection, $cachePrefix] = $this->pushed[$job] ?? null;
-		if ($lease === null || $delay <= 0) {
+		if ($client === null || $lease === null || $delay <= 0) {
 			return;
 		}
 		try {

@@ -184,6 +184,7 @@ final class ConnectionSettingsTest extends ApplicationTestCase
 
 	public function testTheClientForOthers(): void
 	{
+		$this->assertSame($this->store()->client(), $this->app->make(\RedisLock\LockProvider::class));
 		$lock = $this->app->make(\RedisLock\MutexFactory::class)->lock('a');
 		$this->assertIsInt($lock->acquire());
 		$this->assertFalse(Cache::lock('a', 10)->get());

@@ -54,7 +54,7 @@ final class DocsTest extends TestCase
 				default => $this->evaluate($code) . 'code',
 			};
 		}
-		$this->assertSame(['sh', 'sh', 'store', 'environment', 'sh', 'file', 'file', 'sh', 'sh', 'file', 'sh', 'code', 'code', 'code', 'code', 'connection', 'sh', 'sh', 'sh'], $done);
+		$this->assertSame(['sh', 'sh', 'store', 'environment', 'sh', 'file', 'file', 'sh', 'code', 'code', 'code', 'connection', 'sh', 'file', 'sh', 'sh', 'sh'], $done);
 		$this->assertSame('database sqlite', $this->evaluate("echo config('queue.default'), ' ', config('database.default');"));
 
 		// The job's fence is in the database. Whoever comes with a smaller one is refused.
@@ -72,7 +72,6 @@ final class DocsTest extends TestCase
 		$prefix = json_decode($this->evaluate("Artisan::call('redislock:inspect', ['name' => 'a', '--json' => true]); echo Artisan::output();"), true)['prefix'];
 		if (version_compare($this->evaluate('echo app()->version();'), '12', '>=')) {
 			$this->assertStringContainsString("`redislock inspect --prefix=$prefix account:7`", self::page('laravel'));
-			$this->assertStringContainsString("| Laravel | `$prefix` in a new application", self::page('operations'));
 		}
 
 		// The locks are not where the cache is.
@@ -91,7 +90,7 @@ final class DocsTest extends TestCase
 			CODE, ['CACHE_STORE' => 'database', 'REDISLOCK_STORE' => 'redis']));
 
 		// The same application on a machine without the extension.
-		$this->command(['composer', 'require', 'redislock/polyfill:@dev']);
+		$this->command(['composer', 'require', 'redislock/polyfill']);
 		$this->unloadExtension();
 		$this->assertSame('no extension, 10, 30 s', $this->evaluate(<<<'CODE'
 			echo extension_loaded('redislock') ? 'an' : 'no', ' extension, ';
@@ -103,6 +102,18 @@ final class DocsTest extends TestCase
 			(new RedisLock\Laravel\Fenced('killed'))->handle(new App\Jobs\Withdraw(8, 1), function () {
 				echo ', ', ceil(app(RedisLock\Client::class)->inspect('killed')['remaining']), ' s';
 			});
+			CODE));
+		$this->assertSame('stopped at a query', $this->evaluate(<<<'CODE'
+			try {
+				(new RedisLock\Laravel\Fenced('lost'))->expireAfter(1)->handle(new stdClass(), function () {
+					Cache::lock('lost')->forceRelease();
+					for ($round = 0; $round < 1000; $round++, usleep(10_000)) {
+						DB::select('SELECT 1');
+					}
+				});
+			} catch (RedisLock\LostException) {
+				echo 'stopped at a query';
+			}
 			CODE));
 	}
 

@@ -70,7 +70,7 @@ final class FunnelTest extends ApplicationTestCase
 	public function testOnAQuorum(): void
 	{
 		require_once __DIR__ . '/../../../tests/php/include/sentinel.inc';
-		$servers = [\RedisServer::start(), \RedisServer::start(), \RedisServer::start()];
+		$servers = [\RedisServer::start(tcp: true), \RedisServer::start(tcp: true), \RedisServer::start(tcp: true)];
 		config(['cache.stores.redislock.servers' => array_map(fn ($server) => "redis://127.0.0.1:$server->port", $servers)]);
 		$this->store()->client()->initializeQuorum();
 		$inner = fn () => [Cache::memo()->funnel('api')->limit(1)->block(0)->then(fn () => 'in', fn () => 'full')];

@@ -94,7 +94,8 @@ final class LostLockTest extends QueueTestCase
 		$worker = $this->worker('--stop-when-empty');
 		$this->assertSame(1, $worker->wait(), $worker->output());
 		$this->assertSame([self::STOPPED], $this->outcomes());
-		$this->assertSame([1, 1], [$this->jobsInQueue(), DB::table('failed_jobs')->count()]);
+		$this->assertSame([1, 1], [$this->jobsInQueue(), DB::table('failed_jobs')->whereConnection($queue)->count()]);
+		$this->assertSame($step === 'nested' ? 2 : 1, substr_count($this->log(), 'failed() read B'));
 		$this->assertStringContainsString('LosingJob lost the lock "job:1" and reached no checkpoint', $this->log());
 	}
 
@@ -116,7 +117,8 @@ final class LostLockTest extends QueueTestCase
 		$job = new FencedJob('a', [['outliveLock', 'sayFence']]);
 		$job->expireAfter = 3;
 		$job->grace = $where === 'never' ? INF : 0;
-		dispatch($where === 'sync in a worker' ? static fn () => dispatch_sync($job) : $job);
+		$caller = static fn () => dispatch_sync($job);
+		dispatch($where === 'sync in a worker' ? $caller : $job);
 		$process = match ($where) {
 			'Artisan::call' => $this->phpProcess('-r', Process::EVALUATE, 'Artisan::call("queue:work --max-jobs=1");'),
 			'another command' => $this->artisanProcess('test:work'),

@@ -41,6 +41,8 @@ final class Checkpoints
 	/** The first exception that a checkpoint threw into the job. */
 	public ?LostException $thrown = null;
 
+	private bool $redisWasReset = false;
+
 	public function __construct(private readonly GuardedMutex $lock)
 	{
 	}
@@ -49,6 +51,11 @@ final class Checkpoints
 	public static function reach(): void
 	{
 		foreach (self::$active as $job) {
+			if (!$job->redisWasReset && $job->lock->wasInterrupted()) {
+				// Catch blocks, inner middleware and a nested job's failed() use the cache before the worker retires.
+				$job->redisWasReset = true;
+				RedisConnections::reset(interrupted: true);
+			}
 			try {
 				$job->lock->checkpoint(inDestructor: true);
 			} catch (LostException $lost) {

@@ -8,6 +8,7 @@ use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Log;
 use Illuminate\Support\Facades\Mail;
 use Illuminate\Support\Facades\Redis;
 use RedisLock\Client;
@@ -48,6 +49,7 @@ final class LosingJob implements ShouldQueue
 
 	public function failed(Throwable $problem): void
 	{
+		Log::info('failed() read ' . Cache::get('bob'));
 		DB::table('outcomes')->insert([
 			'number' => $this->number,
 			'outcome' => $problem::class . ' ' . Cache::get('alice'),
@@ -65,7 +67,7 @@ final class LosingJob implements ShouldQueue
 			'mail' => Mail::raw('text', fn ($mail) => $mail->to('loser@example.test')->subject('loser')),
 			'socket' => EchoClient::ask('loser'),
 			'raw clients' => self::breakConnections(),
-			'nested' => dispatch_sync(new self(-$this->number, ['socket'])),
+			'nested' => dispatch_sync(new self(-$this->number, ['raw clients'])),
 		};
 	}
 
