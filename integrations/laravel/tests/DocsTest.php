@@ -90,7 +90,7 @@ final class DocsTest extends TestCase
 			CODE, ['CACHE_STORE' => 'database', 'REDISLOCK_STORE' => 'redis']));
 
 		// The same application on a machine without the extension.
-		$this->command(['composer', 'require', 'redislock/polyfill']);
+		$this->command(['composer', 'require', 'redislock/polyfill:^1.1']);
 		$this->unloadExtension();
 		$this->assertSame('no extension, 10, 30 s', $this->evaluate(<<<'CODE'
 			echo extension_loaded('redislock') ? 'an' : 'no', ' extension, ';

@@ -19,7 +19,7 @@ final class DatabaseConnections
 	{
 		$manager = app()->resolved('db') ? app('db') : null;
 		// Not a mock: an application's test has not told it to expect this call.
-		$real = $manager instanceof DatabaseManager && !$manager instanceof \Mockery\LegacyMockInterface;
+		$real = $manager instanceof DatabaseManager && !method_exists($manager, 'shouldReceive');
 		return $real ? $manager->getConnections() : [];
 	}
 

@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Loss;
 
+use Illuminate\Contracts\Redis\Factory;
 use Illuminate\Redis\Connections\Connection;
 use Illuminate\Redis\Connections\PhpRedisConnection;
 use Illuminate\Redis\Events\CommandExecuted;
@@ -83,8 +84,8 @@ final class RedisConnections
 
 	private static function manager(): ?RedisManager
 	{
-		$manager = app()->resolved('redis') ? app('redis') : null;
+		$manager = app()->resolved('redis') ? app(Factory::class) : null;
 		// Not a mock: an application's test has not told it to expect our calls.
-		return $manager instanceof RedisManager && !$manager instanceof \Mockery\LegacyMockInterface ? $manager : null;
+		return $manager instanceof RedisManager && !method_exists($manager, 'shouldReceive') ? $manager : null;
 	}
 }

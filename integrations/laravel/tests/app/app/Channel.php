@@ -12,7 +12,8 @@ final class Channel
 	/** @param array<string, mixed> $data */
 	public static function say(string $what, array $data = []): void
 	{
-		Redis::connection('test')->rpush(getenv('TEST_CHANNEL') . ':said', json_encode(['what' => $what] + $data, JSON_THROW_ON_ERROR));
+		// On the client itself, so that this is no checkpoint.
+		Redis::connection('test')->client()->rpush(getenv('TEST_CHANNEL') . ':said', json_encode(['what' => $what] + $data, JSON_THROW_ON_ERROR));
 	}
 
 	public static function await(string $word): void
