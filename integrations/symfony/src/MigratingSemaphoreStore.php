@@ -17,7 +17,10 @@ final class MigratingSemaphoreStore implements PersistingStoreInterface
 	) {
 	}
 
-	/** @internal The setting may come from an environment variable that is empty. */
+	/**
+	 * @internal
+	 * @param \Redis|\RedisCluster|\Predis\ClientInterface|string|null $previous empty: no migration
+	 */
 	public static function wrap(
 		SemaphoreStore $store,
 		#[\SensitiveParameter] object|string|null $previous,

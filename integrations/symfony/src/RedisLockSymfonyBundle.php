@@ -3,24 +3,37 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony;
 
+use Doctrine\DBAL\Driver\Middleware\AbstractDriverMiddleware;
 use RedisLock\Client;
 use RedisLock\MutexFactory;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Checkpoint\DbalMiddleware;
+use RedisLock\Symfony\Checkpoint\HttpClient;
+use RedisLock\Symfony\DependencyInjection\CacheCheckpointPass;
+use RedisLock\Symfony\DependencyInjection\ConnectionsPass;
 use RedisLock\Symfony\DependencyInjection\LockStorePass;
 use RedisLock\Symfony\DependencyInjection\MiddlewarePass;
 use RedisLock\Symfony\Messenger\Backoff;
+use RedisLock\Symfony\Messenger\Connections;
 use RedisLock\Symfony\Messenger\DoctrineTransportFactory;
+use RedisLock\Symfony\Messenger\HandlerGuard;
 use RedisLock\Symfony\Messenger\KeptLockListener;
 use RedisLock\Symfony\Messenger\KeptLocks;
 use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\Requirements;
+use RedisLock\Symfony\Messenger\SmtpTransportFactory;
+use RedisLock\Symfony\Messenger\WorkerRetirement;
 use Symfony\Component\Config\Definition\Builder\NodeBuilder;
+use Symfony\Component\Config\Definition\Builder\NodeDefinition;
 use Symfony\Component\Config\Definition\Configurator\DefinitionConfigurator;
 use Symfony\Component\Console\Command\Command;
 use Symfony\Component\DependencyInjection\Compiler\PassConfig;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\ContainerInterface;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
+use Symfony\Component\HttpClient\DecoratorTrait;
 use Symfony\Component\HttpKernel\Bundle\AbstractBundle;
+use Symfony\Component\Mailer\Event\MessageEvent;
 use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Semaphore\PersistingStoreInterface;
 
@@ -69,6 +82,9 @@ class RedisLockSymfonyBundle extends AbstractBundle
 		$messenger = $children->arrayNode('messenger')->canBeDisabled()->addDefaultsIfNotSet()->children();
 		self::seconds($messenger, 'ttl', 'The lease of a message that does not say another', 30.0);
 		self::seconds($messenger, 'renew_for', 'Seconds for which the lease renews itself while a handler runs; 0: it does not', 3600.0);
+		self::seconds($messenger, 'grace', 'Seconds to reach a checkpoint after a loss; null: never interrupt a handler', null)
+			->defaultValue(1.0);
+		$messenger->booleanNode('checkpoints')->info('Checkpoints in DBAL, the cache, the HTTP client and the mailer')->defaultTrue();
 		self::seconds($messenger, 'wait', 'Seconds that a worker waits for a lock before it sends the message back', 0.0);
 		self::seconds($messenger, 'min_delay', 'Seconds that a message which met a held lock stays away, at least', 1.0);
 		self::seconds($messenger, 'max_delay', '… and at most', 30.0);
@@ -126,6 +142,9 @@ class RedisLockSymfonyBundle extends AbstractBundle
 		$container->addCompilerPass(new LockStorePass(), PassConfig::TYPE_BEFORE_OPTIMIZATION, 10);
 		// Before Messenger turns the list of middlewares into a bus.
 		$container->addCompilerPass(new MiddlewarePass(), PassConfig::TYPE_BEFORE_OPTIMIZATION, 10);
+		$container->addCompilerPass(new ConnectionsPass());
+		// After autowiring, and before the profiler wraps the pools.
+		$container->addCompilerPass(new CacheCheckpointPass(), PassConfig::TYPE_BEFORE_REMOVING, 10);
 	}
 
 	/** @param array<string, mixed> $config */
@@ -153,14 +172,47 @@ class RedisLockSymfonyBundle extends AbstractBundle
 				$config['limit'],
 				service('logger')->nullOnInvalid(),
 				$confirmRelease,
+				service(Checkpoints::class),
+				inline_service(HandlerGuard::class)->args([service(Connections::class), service(WorkerRetirement::class), $config['grace']]),
 			])
 			->tag('monolog.logger', ['channel' => 'redislock']);
+		$services->set(WorkerRetirement::class)
+			->args([service('logger')->nullOnInvalid()])
+			->tag('kernel.event_subscriber')
+			->tag('monolog.logger', ['channel' => 'redislock']);
+		$services->set(Connections::class);
+		if (class_exists(MessageEvent::class)) {
+			$services->set(SmtpTransportFactory::class)
+				->decorate('mailer.transport_factory.smtp', invalidBehavior: ContainerInterface::IGNORE_ON_INVALID_REFERENCE)
+				->args([service('.inner'), service(Connections::class)]);
+		}
+		$services->set(Checkpoints::class);
+		if ($config['checkpoints']) {
+			$this->loadCheckpoints($container);
+		}
+	}
+
+	private function loadCheckpoints(ContainerConfigurator $container): void
+	{
+		$container->parameters()->set(CacheCheckpointPass::ENABLED, true);
+		$services = $container->services();
+		$services->get(Checkpoints::class)
+			->tag('kernel.event_listener', ['event' => MessageEvent::class, 'method' => 'check', 'priority' => 4096]);
+		// The low priorities make these the outermost layers, so a checkpoint throws before any other has begun its work.
+		if (class_exists(AbstractDriverMiddleware::class)) {
+			$services->set(DbalMiddleware::class)->args([service(Checkpoints::class)])->tag('doctrine.middleware', ['priority' => -4096]);
+		}
+		if (trait_exists(DecoratorTrait::class)) {
+			$services->set(HttpClient::class)
+				->decorate('http_client.transport', null, -4096, ContainerInterface::IGNORE_ON_INVALID_REFERENCE)
+				->args([service('.inner'), service(Checkpoints::class)]);
+		}
 	}
 
 	/** A floatNode would refuse a null that somebody writes down. */
-	private static function seconds(NodeBuilder $children, string $name, string $info, ?float $default): void
+	private static function seconds(NodeBuilder $children, string $name, string $info, ?float $default): NodeDefinition
 	{
-		$children->scalarNode($name)
+		return $children->scalarNode($name)
 			->info($info)
 			->defaultValue($default)
 			->validate()

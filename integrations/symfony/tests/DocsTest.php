@@ -58,7 +58,7 @@ final class DocsTest extends TestCase
 	public function testThePageHasItsCode(): void
 	{
 		$languages = array_count_values(array_column(self::blocks(), 0));
-		$this->assertSame(['sh' => 8, 'yaml' => 6, 'php' => 8, 'text' => 1], $languages);
+		$this->assertSame(['sh' => 8, 'yaml' => 5, 'php' => 7, 'text' => 1], $languages);
 		$page = (string) file_get_contents(self::PAGE);
 		$first = strpos($page, 'composer config');
 		$lines = substr_count($page, "\n", (int) $first, (int) strpos($page, 'messenger:consume') - (int) $first);
@@ -101,13 +101,9 @@ final class DocsTest extends TestCase
 			$this->definesClient($settings);
 		} elseif (str_contains($settings['framework']['lock']['default'] ?? '', 'host[')) {
 			$this->locksOn($settings['framework']['lock']);
-		} elseif (isset($settings['redislock'])) {
+		} else {
 			$this->app = new App(Redis::shared(), ['redislock' => $settings['redislock']]);
 			$this->assertTrue($this->app->wired->fencing->createLock('a')->acquire());
-		} else {
-			// Without a server at that address: that it can be made is what counts.
-			$this->app = new App(Redis::shared(), ['lock' => $settings['framework']['lock']]);
-			$this->assertTrue($this->app->wired->locks->createLock('a')->acquire());
 		}
 	}
 

@@ -378,7 +378,8 @@ final class MessengerTest extends TestCase
 	/** The handler's work is done, and the fence has decided what it was worth. It is not done a second time. */
 	public function testALostLockIsReported(): void
 	{
-		$app = $this->app();
+		// Otherwise the handler's last query would stop it.
+		$app = $this->app(['redislock' => ['messenger' => ['checkpoints' => false, 'grace' => null]]]);
 		$app->dispatch(new Job('a', 'A', 'lose'));
 		$app->dispatch(new PlainJob('b', 'B', 'outlive'), [new LockStamp('job:b', 1.0, renewFor: 0.0)]);
 		$app->worker();
@@ -411,10 +412,12 @@ final class MessengerTest extends TestCase
 		$app = $this->app();
 		$file = $app->pipe() . '.go';
 		$app->dispatch(new ShortJob('a', 'A', "spin $file"));
-		$app->worker();
+		$interrupted = $app->worker();
 		$app->wait('A', 'begin');
 		$app->wired->client->forceRelease('job:a');
 		$lock = $this->hold($app);
+		$this->assertSame(0, $interrupted->wait());
+		$app->worker();
 		$app->waitForLog('sent back for');
 		$this->assertSame(['begin'], $app->record('A'));
 		$this->assertStringContainsString('LostException', json_encode($app->log('Error thrown while handling message'), JSON_THROW_ON_ERROR));

@@ -33,7 +33,7 @@ final class SemaphoreParityTest extends TestCase
 	public function testWeights($store): void
 	{
 		foreach ([60.0, 365 * 86400.0] as $ttl) {
-			[$a, $b, $c] = array_map(fn ($weight) => new Semaphore(new Key('a', 3, $weight), $store(), $ttl), [2, 2, 1]);
+			[$a, $b, $c] = array_map(fn ($n) => new Semaphore(new Key('a', 3, $n), $store(), $ttl), [2, 2, 1]);
 			$this->assertSame([true, true, false, true], [$a->acquire(), $a->acquire(), $b->acquire(), $c->acquire()]);
 			$a->refresh();
 			$b->release();
@@ -82,7 +82,7 @@ final class SemaphoreParityTest extends TestCase
 	{
 		$semaphore = new Semaphore(new Key('a', 1), new SemaphoreStore(Redis::shared()->client()));
 		$semaphore->acquire();
-		$child = Child::fork(fn ($listen, $say) => $say(json_encode([$semaphore->isAcquired(), $semaphore->release()])));
+		$child = Child::fork(fn ($_, $say) => $say(json_encode([$semaphore->isAcquired(), $semaphore->release()])));
 		$this->assertSame('[false,null]', $child->listen());
 		$child->wait();
 		$this->assertTrue($semaphore->isAcquired());

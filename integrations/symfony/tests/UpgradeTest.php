@@ -96,8 +96,8 @@ final class UpgradeTest extends TestCase
 	public function testTheUnconfirmedReleaseIsAnOption($inDsn): void
 	{
 		$redis = Redis::shared();
-		$settings = $inDsn ? ['lock' => "$redis->dsn?confirm_release=0"] : ['redislock' => ['confirm_release' => false]];
-		$this->app = new App($redis, $settings);
+		$config = $inDsn ? ['lock' => "$redis->dsn?confirm_release=0"] : ['redislock' => ['confirm_release' => false]];
+		$this->app = new App($redis, $config);
 		$lock = $this->app->wired->locks->createLock('a');
 		$lock->acquire();
 		$redis->command('CLIENT', 'PAUSE', '60000', 'WRITE');

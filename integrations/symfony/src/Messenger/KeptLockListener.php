@@ -41,7 +41,7 @@ final class KeptLockListener implements EventSubscriberInterface
 		[$held, $name] = $this->keptLocks->of($envelope->getMessage()) ?? [null, ''];
 		$token = $held?->mutex->token();
 		if ($token !== null) {
-			$event->addStamps(new KeptLockStamp($name, $token, $held->lock->fence));
+			$event->addStamps(new KeptLockStamp($name, $token, (int) $held->mutex->fence()));
 		}
 	}
 

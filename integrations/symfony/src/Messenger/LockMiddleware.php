@@ -6,8 +6,8 @@ namespace RedisLock\Symfony\Messenger;
 use Closure;
 use Psr\Container\ContainerInterface;
 use Psr\Log\LoggerInterface;
-use RedisLock\LostException;
 use RedisLock\MutexFactory;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\LockName;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
@@ -31,7 +31,8 @@ use Throwable;
  * - Somebody else holds it: the message goes back to its transport with a delay, as if it had just come. That counts
  *   neither as handled nor as a failure, and uses up none of its retries.
  * - Redis fails: the exception of the extension goes to Messenger, as that of a handler would. Nothing is handled.
- * - The lease renews itself while the handler runs. If the lock is lost all the same, the handler gets a LostException.
+ * - The lease renews itself while the handler runs. If the lock is lost all the same, the handler gets a LostException
+ *   at its next checkpoint. HandlerGuard decides whether it may also be interrupted; without the bundle it never is.
  * - The handler is done: the lock is given back. It fails: the lock is given back, or, with keepForRetry, stays with the
  *   message until the retry or until it is rejected (KeptLockListener).
  * - The worker is killed: the lease ends.
@@ -60,11 +61,15 @@ final class LockMiddleware implements MiddlewareInterface
 		private readonly ?int $limit = null,
 		private readonly ?LoggerInterface $logger = null,
 		private readonly bool $confirmRelease = true,
+		private readonly Checkpoints $checkpoints = new Checkpoints(),
+		private readonly HandlerGuard $guard = new HandlerGuard(),
 	) {
 	}
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
+		// For the handler that dispatches this message, if there is one.
+		$this->checkpoints->check();
 		// Also before it is sent: a mistake is seen where it is made.
 		$required = $this->requirements->of($envelope);
 		if ($required === null || !$this->isHandledNow($envelope)) {
@@ -80,7 +85,7 @@ final class LockMiddleware implements MiddlewareInterface
 		$waited = hrtime(true) - $began;
 		$this->logger?->debug(
 			'Message {class}: lock "{lock}" acquired, waited {wait_ms} ms, fence {fence}.',
-			$this->context($required, $envelope) + ['wait_ms' => self::milliseconds($waited), 'fence' => $held->lock->fence],
+			$this->context($required, $envelope) + ['wait_ms' => self::milliseconds($waited), 'fence' => $held->mutex->fence()],
 		);
 		$finish = function (?Throwable $problem) use ($held, $required, $envelope, $waited): void {
 			if ($held->finish()) {
@@ -88,22 +93,14 @@ final class LockMiddleware implements MiddlewareInterface
 			}
 		};
 		$this->handling[$required->name] = true;
+		$this->checkpoints->add($held->lock);
 		try {
-			$envelope = $this->withLock($envelope, $held->lock, $finish);
-			$handled = null;
-			try {
-				$held->mutex->guard(static function () use ($stack, $envelope, &$handled): void {
-					$handled = $stack->next()->handle($envelope, $stack);
-				});
-			} catch (LostException $problem) {
-				// Behind the handler it comes too late to save any work, and must not have the message handled again.
-				$handled ?? throw $problem;
-			}
-			$envelope = $handled ?? $envelope;
+			$envelope = $this->guard->run($held, $this->withLock($envelope, $held->lock, $finish), $stack);
 		} catch (Throwable $problem) {
 			$finish($problem);
 			throw $problem;
 		} finally {
+			$this->checkpoints->remove($held->lock);
 			unset($this->handling[$required->name]);
 		}
 		// A batch handler has only put it aside. The lock is held until it acknowledges the message.
@@ -142,7 +139,8 @@ final class LockMiddleware implements MiddlewareInterface
 			}
 		}
 		$fence ??= $mutex->acquire($required->wait);
-		return $fence === null ? null : new HeldLock(new MessageLock($required->name, $fence, $mutex), $mutex, $required->ttl);
+		$renewal = extension_loaded('redislock') ? null : new CheckpointRenewal($mutex, $required);
+		return $fence === null ? null : new HeldLock(new MessageLock($required->name, $fence, $mutex, $renewal), $mutex, $required->ttl);
 	}
 
 	private function withLock(Envelope $envelope, MessageLock $lock, callable $finish): Envelope
@@ -165,7 +163,7 @@ final class LockMiddleware implements MiddlewareInterface
 		$context = $this->context($required, $envelope) + [
 			'wait_ms' => self::milliseconds($waited),
 			'hold_ms' => self::milliseconds($held->age()),
-			'fence' => $held->lock->fence,
+			'fence' => $held->mutex->fence(),
 		];
 		if ($problem !== null && $required->keepForRetry && $envelope->last(ConsumedByWorkerStamp::class) !== null) {
 			$this->keptLocks->keep($envelope->getMessage(), $held, $required->name);

@@ -3,13 +3,20 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Messenger;
 
+use JsonSerializable;
+use RedisLock\GuardedMutex;
 use RedisLock\Mutex;
 
 /**
  * The lock that a message is handled under. The handler gets it as its argument after the message.
  */
-final class MessageLock
+final class MessageLock implements JsonSerializable
 {
+	/** Reading it is a checkpoint. */
+	public readonly int $fence; // @phpstan-ignore property.uninitializedReadonly (served by __get)
+
+	private readonly int $fenceValue;
+
 	/**
 	 * @param string $name the name of the lock
 	 * @param int $fence larger than every one before for this name: store it with what the handler writes, and let the
@@ -18,9 +25,47 @@ final class MessageLock
 	 */
 	public function __construct(
 		public readonly string $name,
-		public readonly int $fence,
+		int $fence,
 		private readonly Mutex $mutex,
+		private readonly ?CheckpointRenewal $renewal = null,
 	) {
+		$this->fenceValue = $fence;
+		// PHP 8.2 has no property hooks, but it calls __get() for a property that was unset.
+		// @phpstan-ignore unset.readOnlyProperty, property.uninitializedReadonly (allowed before it is initialized)
+		unset($this->fence);
+	}
+
+	public function __get(string $property): int
+	{
+		if ($property !== 'fence') {
+			throw new \Error(sprintf('Undefined property %s::$%s', self::class, $property));
+		}
+		$this->checkpoint();
+		return $this->fenceValue;
+	}
+
+	public function __isset(string $property): bool
+	{
+		return $property === 'fence';
+	}
+
+	/** @return array{name: string, fence: int} */
+	public function jsonSerialize(): array
+	{
+		return ['name' => $this->name, 'fence' => $this->fenceValue];
+	}
+
+	/**
+	 * Stops the handler here if the lock is lost. Call it in long work that reaches no other checkpoint.
+	 *
+	 * @throws \RedisLock\LostException
+	 */
+	public function checkpoint(): void
+	{
+		$this->renewal?->renewIfDue();
+		if ($this->mutex instanceof GuardedMutex) {
+			$this->mutex->checkpoint();
+		}
 	}
 
 	/**

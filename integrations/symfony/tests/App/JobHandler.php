@@ -26,7 +26,7 @@ final class JobHandler
 
 	public function __invoke(Message\AnyJob $job, ?MessageLock $lock = null): void
 	{
-		$this->record->add($job->label, 'begin', $lock?->fence);
+		$this->record->add($job->label, 'begin', $fence = $lock?->fence);
 		[$what, $argument] = explode(' ', $job->behaviour, 2) + [1 => ''];
 		match ($what) {
 			'ok' => null,
@@ -44,7 +44,7 @@ final class JobHandler
 			'outlive' => usleep((int) ((($lock?->remaining() ?? 0.0) + 0.1) * 1e6)),
 			default => throw new RuntimeException("unknown behaviour $what"),
 		};
-		$this->record->add($job->label, 'end', $lock?->fence);
+		$this->record->add($job->label, 'end', $fence);
 	}
 
 	private static function spin(string $file): void

@@ -20,7 +20,7 @@ use Symfony\Component\Semaphore\SemaphoreFactory;
  *   APP_FOLDER    a folder for the cache and the log
  *   APP_SETTINGS  JSON: what stands for "redislock", "lock" and "semaphore", the retry_delay in milliseconds, the serializer
  *                 of messages, our "bundles", a file with "services", false for "messenger", and the options of the "transport", which
- *                 looks for messages all the time without
+ *                 looks for messages all the time without. "libraries" adds the services of LostLockTest
  */
 final class Kernel extends BaseKernel
 {
@@ -61,7 +61,7 @@ final class Kernel extends BaseKernel
 		$settings = json_decode((string) getenv('APP_SETTINGS') ?: '{}', true, 16, JSON_THROW_ON_ERROR);
 		$transport = [
 			'dsn' => 'doctrine://default?' . ($settings['transport'] ?? 'check_delayed_interval=50&get_notify_timeout=50&') . 'queue_name=',
-			'retry_strategy' => ['max_retries' => 2, 'delay' => $settings['retry_delay'] ?? 200, 'multiplier' => 1],
+			'retry_strategy' => ['max_retries' => isset($settings['libraries']) ? 0 : 2, 'delay' => $settings['retry_delay'] ?? 200, 'multiplier' => 1],
 		];
 		$container->extension('framework', [
 			'secret' => 'test',
@@ -69,6 +69,7 @@ final class Kernel extends BaseKernel
 			'handle_all_throwables' => true,
 			'php_errors' => ['log' => true],
 			'serializer' => true,
+			'scheduler' => false,
 			'lock' => $settings['lock'] ?? 'redislock',
 			'messenger' => ($settings['messenger'] ?? true) === false ? ['enabled' => false] : [
 				'serializer' => ['default_serializer' => $settings['serializer'] ?? 'messenger.transport.native_php_serializer'],
@@ -126,5 +127,15 @@ final class Kernel extends BaseKernel
 		$services->set(JobBatchHandler::class);
 		$services->set(TransactionLike::class);
 		$services->set(Wired::class);
+		if (isset($settings['libraries'])) {
+			$container->extension('framework', [
+				'cache' => ['app' => 'cache.adapter.redis', 'default_redis_provider' => '%env(CACHE_DSN)%'],
+				'mailer' => ['dsn' => 'smtp://%env(PEER)%', 'message_bus' => false],
+				'http_client' => ['scoped_clients' => ['peer' => ['base_uri' => 'http://%env(WEB)%', 'no_proxy' => '*']]],
+				'messenger' => ['routing' => [Message\LibraryJob::class => 'async']],
+			]);
+			$services->set(Libraries::class);
+			$services->set(LibraryJobHandler::class);
+		}
 	}
 }

@@ -49,6 +49,12 @@ final class Worker
 		return $this->status;
 	}
 
+	public function isRunning(): bool
+	{
+		$this->mayEnd = true;
+		return proc_get_status($this->process)['running'];
+	}
+
 	public function check(): void
 	{
 		if (!$this->mayEnd && !proc_get_status($this->process)['running']) {

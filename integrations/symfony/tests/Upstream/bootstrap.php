@@ -2,7 +2,7 @@
 /*
  * Symfony's own tests of stores are not in its packages. SYMFONY_SOURCE is a checkout of symfony/symfony that has them;
  * the code that is tested is what Composer installed. The autoloader of that is the one of the phpunit that runs.
- * symfony/semaphore is no package of the other tests, so it is taken from the checkout, too.
+ * symfony/semaphore is taken from the checkout too, so that it matches its tests.
  */
 declare(strict_types=1);
 
@@ -12,4 +12,4 @@ if (!is_dir("$folder/Lock/Tests")) {
 }
 $loader = require dirname((new ReflectionClass(Composer\Autoload\ClassLoader::class))->getFileName(), 2) . '/autoload.php';
 $loader->addPsr4('Symfony\\Component\\Lock\\Tests\\', "$folder/Lock/Tests");
-$loader->addPsr4('Symfony\\Component\\Semaphore\\', "$folder/Semaphore");
+$loader->addPsr4('Symfony\\Component\\Semaphore\\', "$folder/Semaphore", true);

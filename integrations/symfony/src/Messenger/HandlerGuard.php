@@ -1,0 +1,81 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger;
+
+use InvalidArgumentException;
+use RedisLock\GuardedMutex;
+use RedisLock\LostException;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Throwable;
+
+/**
+ * Runs a handler and deals with the loss of its lock. It allows an interruption only if it can retire the worker.
+ *
+ * @internal
+ */
+final class HandlerGuard
+{
+	/** @param float|null $grace seconds that a handler has to reach a checkpoint; null: never interrupt */
+	public function __construct(
+		private readonly Connections $connections = new Connections(),
+		private readonly WorkerRetirement $retirement = new WorkerRetirement(),
+		private readonly ?float $grace = null,
+	) {
+		if ($grace !== null && !($grace >= 0.0)) {
+			throw new InvalidArgumentException("redislock.messenger.grace is 0 seconds or more, or null. Got $grace.");
+		}
+	}
+
+	public function run(HeldLock $held, Envelope $envelope, StackInterface $stack): Envelope
+	{
+		$mutex = $held->mutex;
+		$canRetire = $envelope->last(ConsumedByWorkerStamp::class) !== null && $this->retirement->isPossible();
+		$grace = $canRetire ? $this->grace ?? INF : INF;
+		$levels = $this->connections->transactionLevels();
+		$handled = $problem = null;
+		$handler = static function () use ($stack, $envelope, &$handled): void {
+			$handled = $stack->next()->handle($envelope, $stack);
+		};
+		try {
+			if ($mutex instanceof GuardedMutex) {
+				$mutex->assertHeld();
+				$mutex->guard($handler, $grace);
+			} elseif ($grace < INF) {
+				// Extension 1.0 has no grace time: its guard() interrupts at once.
+				$mutex->guard($handler);
+			} else {
+				$handler();
+			}
+		} catch (Throwable $problem) {
+			// Rethrown below, after the clean-up.
+		}
+
+		$lost = !$mutex->isHeld() || self::isLoss($problem);
+		if ($grace < INF && ($mutex instanceof GuardedMutex ? $mutex->wasInterrupted() : $lost)) {
+			$this->connections->reset();
+			$this->retirement->retire($held->lock->name);
+			throw self::asLoss($held, $problem);
+		}
+		if ($lost && $this->connections->rollBackTo($levels)) {
+			throw self::asLoss($held, $problem);
+		}
+		// A loss that shows only after the handler has finished must not make it run again.
+		return $handled ?? throw $problem ?? self::asLoss($held, null);
+	}
+
+	/** If something swallowed the exception, the handler's outcome cannot be trusted and must not prevent a retry. */
+	private static function asLoss(HeldLock $held, ?Throwable $problem): Throwable
+	{
+		return $problem !== null && self::isLoss($problem)
+			? $problem
+			: new LostException("The lock \"{$held->lock->name}\" was lost while the handler ran.", 0, $problem);
+	}
+
+	private static function isLoss(?Throwable $problem): bool
+	{
+		return $problem !== null && ($problem instanceof LostException || self::isLoss($problem->getPrevious()));
+	}
+}
