@@ -361,10 +361,6 @@ static void run_command(node *node, wire *wire, const store_text *arguments, int
 		reply_text(wire, info);
 	} else if (name.length == 6 && memcmp(name.data, "SELECT", 6) == 0) {
 		reply_text(wire, "+OK\r\n");
-	} else if (name.length == 4 && memcmp(name.data, "ROLE", 4) == 0) {
-		reply_text(wire, sim_profile.cluster && node->follows >= 0
-			? "*5\r\n$5\r\nslave\r\n$9\r\n127.0.0.1\r\n:0\r\n$9\r\nconnected\r\n:0\r\n"
-			: "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n");
 	} else if (name.length == 5 && memcmp(name.data, "HELLO", 5) == 0) {
 		tell_role(node, wire);
 	} else if (name.length == 3 && memcmp(name.data, "GET", 3) == 0) {

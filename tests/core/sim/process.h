@@ -108,6 +108,7 @@ struct process {
 	char granted[RL_TOKEN_MAX_CHOSEN];   /* the token with which a node granted it the lock last */
 	size_t granted_length;
 	int64_t seen_valid_until;
+	int64_t seen_fence;
 	int64_t disturbed_until;
 };
 

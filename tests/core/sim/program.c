@@ -29,7 +29,7 @@ static void make_lock(process *process)
 	rl_lock_init(&process->lock, process->client.prefix, rl_slice_text("n"), sim_profile.lease_ms[process->id],
 		&process->error);
 	process->has_lock = true;
-	process->seen_valid_until = 0;
+	process->seen_valid_until = process->seen_fence = 0;
 	process->acquired_by = -1;
 }
 

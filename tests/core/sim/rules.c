@@ -181,7 +181,9 @@ void rules_observe(process *process)
 	if (keeping_valid_until(process) == 0 || kind == OPERATION_RELEASE || kind == OPERATION_ABANDON) {
 		return;
 	}
-	if (kind == OPERATION_ACQUIRE || kind == OPERATION_ATTACH) {
+	/* With the same fence it is the earlier ownership, which the thread has just renewed. */
+	if ((kind == OPERATION_ACQUIRE || kind == OPERATION_ATTACH) && process->lock.fence != process->seen_fence) {
+		process->seen_fence = process->lock.fence;
 		process->acquired_by = process->operation;
 	}
 	process->relies = true;

@@ -240,6 +240,11 @@ static void check_change(node *node, const wire *wire, rl_script_id id, const st
 			}
 			break;
 		default:
+			/* lib/replicate.lua cannot write a time to live of 0, so a lease in its last millisecond gains one. */
+			if (id == RL_SCRIPT_ATTACH && same && key != NULL && before.expires_ms == node->store.time_us / 1000
+					&& key->expires_ms == before.expires_ms + 1 && store_same(text_of(key), text_of(&before))) {
+				break;
+			}
 			if (!is_unchanged(key)) {
 				break_rule(node, wire, id, "changed the lock");
 			}
