@@ -41,6 +41,7 @@ rl_client *rl_client_new(const rl_client *settings, rl_slice prefix, rl_endpoint
 	*client = *settings;
 	client->references = 1;
 	client->prefix = rl_slice_make(memcpy(client + 1, prefix.data, prefix.length), prefix.length);
+	client->credential = (rl_credential) {0};
 	client->nodes = NULL;
 	client->node_count = 0;
 	if (count > 1) {
@@ -84,6 +85,27 @@ rl_client *rl_client_copy(const rl_client *client, const rl_client *settings)
 	return copy;
 }
 
+/* The identity covers what makes connections interchangeable, but not what is done with them. */
+static bool is_same_server(const rl_endpoint *one, const rl_endpoint *other)
+{
+	return one->replicas == other->replicas && one->asks_login == other->asks_login
+		&& strcmp(one->identity, other->identity) == 0;
+}
+
+bool rl_client_renews_alike(const rl_client *one, const rl_client *other)
+{
+	if (one->node_count != other->node_count || one->timeout_us != other->timeout_us
+			|| one->connect_timeout_us != other->connect_timeout_us) {
+		return false;
+	}
+	for (int i = 0; i < one->node_count; i++) {
+		if (!is_same_server(one->nodes[i].endpoint, other->nodes[i].endpoint)) {
+			return false;
+		}
+	}
+	return is_same_server(one->endpoint, other->endpoint);
+}
+
 rl_client *rl_client_retain(rl_client *client)
 {
 	client->references++;
@@ -99,6 +121,7 @@ void rl_client_release(rl_client *client)
 		rl_endpoint_release(client->nodes[i].endpoint);
 	}
 	free(client->nodes);
+	rl_credential_free(&client->credential);
 	rl_masters_release(client->masters);
 	rl_endpoint_release(client->endpoint);
 	free(client);

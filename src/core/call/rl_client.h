@@ -5,6 +5,7 @@
 #ifndef RL_CLIENT_H
 #define RL_CLIENT_H
 
+#include "rl_credential.h"
 #include "rl_masters.h"
 #include "rl_runtime.h"
 
@@ -35,6 +36,7 @@ typedef struct rl_client {
 	int64_t retry_for_us;      /* how long failures are retried within a wait */
 	int64_t retention_ms;      /* of a fence nobody uses */
 	void *login;               /* for rl_runtime.log_in(), if the endpoints ask for their log-ins */
+	rl_credential credential;  /* for the thread that renews leases, see rl_keeper_log_in() */
 } rl_client;
 
 /*
@@ -45,6 +47,9 @@ rl_client *rl_client_new(const rl_client *settings, rl_slice prefix, rl_endpoint
 
 /* A client for another thread: with these settings, and endpoints of its own. NULL: no memory. */
 rl_client *rl_client_copy(const rl_client *client, const rl_client *settings);
+
+/* Whether either client can renew the locks of the other: they agree in every setting that a renewal depends on. */
+bool rl_client_renews_alike(const rl_client *one, const rl_client *other);
 
 /* One more user of the client, in the same thread. Returns it. */
 rl_client *rl_client_retain(rl_client *client);

@@ -63,6 +63,31 @@ bool rl_verdict_read(const rl_reply *reply, rl_script_id script, int64_t *verdic
 			&& rl_reply_number(reply, RL_REPLY_ROOT, 1, 1, verdict));
 }
 
+bool rl_grant_read(const rl_reply *reply, int64_t *fence, int64_t *ahead)
+{
+	int64_t verdict;
+
+	*ahead = 0;
+	if (reply->type == RL_REPLY_STRING) {
+		return rl_reply_number(reply, RL_REPLY_ROOT, 1, RL_FENCE_MAX, fence);
+	}
+	return rl_reply_number(reply, 0, 1, 1, &verdict) && rl_reply_number(reply, 1, 1, RL_FENCE_MAX, fence)
+		&& rl_reply_number(reply, 2, 0, INT64_MAX, ahead);
+}
+
+rl_request_outcome rl_renewal_read(const rl_reply *reply, int64_t *left_ms)
+{
+	int64_t verdict;
+
+	if (!rl_verdict_read(reply, RL_SCRIPT_RENEW, &verdict)) {
+		return RL_REQUEST_UNKNOWN;
+	}
+	if (verdict == 0) {
+		return RL_REQUEST_NO;
+	}
+	return rl_reply_number(reply, 1, 0, INT64_MAX / 2000, left_ms) ? RL_REQUEST_YES : RL_REQUEST_UNKNOWN;
+}
+
 bool rl_inspection_read(rl_inspection *inspection, const rl_reply *reply)
 {
 	int64_t held, waiters;

@@ -2,6 +2,7 @@
 #ifndef RL_COMMANDS_H
 #define RL_COMMANDS_H
 
+#include "../call/rl_request.h"
 #include "rl_topology.h"
 
 /* Begins the command of a script that gets the lock, its fence and its queue: release, force_release and poke. */
@@ -20,6 +21,12 @@ void rl_command_inspect(rl_command *command, const rl_keys *keys);
 
 /* The verdict of a script's answer: 1 yes, 0 no. False: it has none. */
 bool rl_verdict_read(const rl_reply *reply, rl_script_id script, int64_t *verdict);
+
+/* Whether the answer grants the lock: with the fence alone, or with how far it is ahead of the server's clock. */
+bool rl_grant_read(const rl_reply *reply, int64_t *fence, int64_t *ahead);
+
+/* Reads the answer to a renewal in a batch. left_ms: of the lease. */
+rl_request_outcome rl_renewal_read(const rl_reply *reply, int64_t *left_ms);
 
 /* Reads the answer of the script inspect, all but the token. False: it has another shape. */
 bool rl_inspection_read(rl_inspection *inspection, const rl_reply *reply);

@@ -25,6 +25,12 @@ typedef struct rl_kept {
 	_Atomic int64_t valid_until;      /* only rises; 0: lost */
 } rl_kept;
 
+/* Called by the thread while an owner listens and its lease ends, again and again until it has heard. */
+typedef struct rl_listener {
+	void (*tell)(void *context);
+	void *context;
+} rl_listener;
+
 /* One user less; the last one frees it. */
 void rl_kept_release(rl_kept *kept);
 

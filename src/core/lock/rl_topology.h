@@ -28,19 +28,8 @@ typedef struct rl_release_result {
 	/* It had to be sent twice, and the answer then was "not ours", which is also what our own first send leads to. */
 	bool undecided;
 	int64_t stored_fence;     /* then: what is stored now; 0: none is, or it is not known */
-	bool maybe_run;           /* it failed, and may have been run all the same */
+	bool maybe_run;           /* it failed, and may have been run all the same. Set by a caller that has sent it before */
 } rl_release_result;
-
-enum { RL_RENEWALS_MAX = 100 };
-
-/* One of many renewals. */
-typedef struct rl_renewal {
-	const rl_keys *keys;
-	rl_slice token;
-	int64_t lease_ms;
-	rl_status status;         /* RL_OK, RL_NO; anything else: no answer, so it has to be renewed by itself */
-	int64_t valid_until;      /* RL_OK: as renew says it */
-} rl_renewal;
 
 typedef struct rl_topology {
 	int64_t most_lease_ms;
@@ -62,12 +51,6 @@ typedef struct rl_topology {
 	 * permits. RL_OK: it has a new fence and a new lease. RL_NO: not ours, or not alone. NULL: there are no permits here.
 	 */
 	rl_status (*turn)(rl_lock *lock, rl_call *call, bool shared);
-
-	/*
-	 * Behind a renew that was answered, in the same call: renews more locks, at most RL_RENEWALS_MAX, with one write. NULL:
-	 * they have to be renewed one by one.
-	 */
-	void (*renew_more)(rl_call *call, rl_renewal *renewals, int count);
 
 	/* fence: compared as well, for a token that others may use; 0: not. RL_NO: the token does not hold the lock. */
 	rl_status (*release)(rl_call *call, const rl_keys *keys, rl_slice token, int64_t fence, rl_release_result *result);

@@ -189,6 +189,10 @@ static rl_status release(rl_call *call, const rl_keys *keys, rl_slice token, int
 	int64_t left_ms;
 	rl_status status = ask(call, &question, &left_ms);
 
+	if (result->maybe_run && status == RL_NO) {
+		result->undecided = true;
+		rl_error_set(call->error, RL_UNCERTAIN, "release was sent twice, and the first one may have released the lock");
+	}
 	result->maybe_run = status != RL_OK && status != RL_NO;
 	return status;
 }

@@ -2,8 +2,6 @@
 
 #include "../lock/rl_commands.h"
 
-enum { INTERRUPT_EVERY_US = 100 * RL_US_PER_MS };
-
 /* Sends until there is a verdict. RL_OK and RL_NO: exchange has the answer, and its connection must be given back. */
 static rl_status ask(rl_call *call, const rl_command *command, rl_script_id script, rl_repeatable repeatable,
 	rl_exchange *exchange, int *repeats)
@@ -168,69 +166,6 @@ static rl_status turn(rl_lock *lock, rl_call *call, bool shared)
 	return status;
 }
 
-/* The answer that comes next. NULL: there is none, and the connection must not be used again. */
-static const rl_reply *next_answer(rl_call *call, rl_connection *connection, int64_t until)
-{
-	int64_t interrupt_at = 0;
-	rl_progress progress;
-	const rl_reply *reply;
-
-	while ((progress = rl_connection_receive(connection, &reply)) == RL_PENDING) {
-		int64_t moment = rl_runtime_now(call->runtime);
-
-		if (moment >= until || (interrupt_at != 0 && moment >= interrupt_at && rl_call_interrupt(call))) {
-			return NULL;
-		}
-		interrupt_at = moment + INTERRUPT_EVERY_US;
-		rl_connection_wait(&connection, 1, moment, rl_clock_earlier(until, interrupt_at));
-	}
-	return progress == RL_READY ? reply : NULL;
-}
-
-static void renew_more(rl_call *call, rl_renewal *renewals, int count)
-{
-	rl_connection *connection;
-	int64_t sent_at, until;
-
-	/* The nodes of a cluster have a part of them each, and WAIT is for one command. */
-	if (rl_masters_is_cluster(call->client->masters) || call->client->endpoint->replicas > 0) {
-		return;
-	}
-	connection = rl_pool_take(call->runtime->connections, call->server, false);
-	if (connection == NULL) {
-		return;
-	}
-	sent_at = rl_runtime_now(call->runtime);
-	until = sent_at + call->client->timeout_us;
-	for (int i = 0; i < count && rl_connection_is_ready(connection); i++) {
-		rl_command command;
-
-		rl_command_renew(&command, renewals[i].keys, renewals[i].token, renewals[i].lease_ms);
-		if (rl_connection_queue(connection, &command, RL_BY_HASH, sent_at) == 0) {
-			count = i;
-		}
-	}
-	for (int i = 0; i < count && rl_connection_outstanding(connection) > 0; i++) {
-		const rl_reply *reply = next_answer(call, connection, until);
-		int64_t verdict, left_ms;
-
-		if (reply == NULL) {
-			rl_pool_drop(call->runtime->connections, connection);
-			return;
-		}
-		if (!rl_verdict_read(reply, RL_SCRIPT_RENEW, &verdict)) {
-			continue;
-		}
-		if (verdict == 0) {
-			renewals[i].status = RL_NO;
-		} else if (rl_reply_number(reply, 1, 0, INT64_MAX / 2000, &left_ms)) {
-			renewals[i].valid_until = rl_lease_end(sent_at, left_ms);
-			renewals[i].status = RL_OK;
-		}
-	}
-	rl_pool_give(call->runtime->connections, connection);
-}
-
 static rl_status release(rl_call *call, const rl_keys *keys, rl_slice token, int64_t fence, rl_release_result *result)
 {
 	rl_command command;
@@ -240,6 +175,10 @@ static rl_status release(rl_call *call, const rl_keys *keys, rl_slice token, int
 
 	rl_command_release(&command, keys, token, fence);
 	status = ask(call, &command, RL_SCRIPT_RELEASE, RL_REPEATABLE, &exchange, &repeats);
+	if (result->maybe_run && status == RL_CONNECTION) {
+		status = rl_call_uncertain(call, "release");
+	}
+	repeats += result->maybe_run;
 	result->maybe_run = exchange.maybe_run || repeats > 0;
 	if (status == RL_NO && repeats > 0) {
 		result->undecided = true;
@@ -317,7 +256,6 @@ const rl_topology rl_topology_server = {
 	.attach = attach,
 	.renew = renew,
 	.turn = turn,
-	.renew_more = renew_more,
 	.release = release,
 	.abandon = abandon,
 	.force_release = force_release,

@@ -153,19 +153,6 @@ static void give_back(attempt *attempt, rl_slice token, int64_t fence, rl_exchan
 	rl_call_finish(attempt->call, exchange);
 }
 
-/* Whether the answer grants the lock: with the fence alone, or with how far it is ahead of the server's clock. */
-static bool read_grant(const rl_reply *reply, int64_t *fence, int64_t *ahead)
-{
-	int64_t verdict;
-
-	*ahead = 0;
-	if (reply->type == RL_REPLY_STRING) {
-		return rl_reply_number(reply, RL_REPLY_ROOT, 1, RL_FENCE_MAX, fence);
-	}
-	return rl_reply_number(reply, 0, 1, 1, &verdict) && rl_reply_number(reply, 1, 1, RL_FENCE_MAX, fence)
-		&& rl_reply_number(reply, 2, 0, INT64_MAX, ahead);
-}
-
 /*
  * The interrupt hook ended the call while a send was under way. A caller's token cannot be released before it is known
  * that this send got the lock, so its answer is waited for.
@@ -175,7 +162,7 @@ static void stop_send(attempt *attempt, rl_slice token, rl_exchange *exchange)
 	int64_t fence, ahead;
 
 	if (attempt->chosen != NULL && rl_call_await(attempt->call, exchange)) {
-		if (read_grant(exchange->reply, &fence, &ahead)) {
+		if (rl_grant_read(exchange->reply, &fence, &ahead)) {
 			give_back(attempt, token, fence, exchange);
 		} else {
 			rl_call_finish(attempt->call, exchange);
@@ -204,7 +191,7 @@ static finding evaluate(attempt *attempt, rl_slice token, rl_exchange *exchange)
 	finding found = {.status = RL_OK};
 	int64_t fence, valid_until, ahead, verdict;
 
-	if (!read_grant(exchange->reply, &fence, &ahead)) {
+	if (!rl_grant_read(exchange->reply, &fence, &ahead)) {
 		if (!attempt->names_wake && exchange->reply->element_count == 1
 				&& rl_reply_number(exchange->reply, 0, 2, 2, &verdict)) {
 			attempt->names_wake = found.ask_again = true;
@@ -300,8 +287,8 @@ static finding try_once(attempt *attempt)
 		rl_call_exchange(call, &command, &exchange);
 		switch (exchange.outcome) {
 			case RL_ANSWERED:
-				if (exchange.misplaced || (exchange.doubtful && read_grant(exchange.reply, &fence, &ahead))) {
-					if (read_grant(exchange.reply, &fence, &ahead)) {
+				if (exchange.misplaced || (exchange.doubtful && rl_grant_read(exchange.reply, &fence, &ahead))) {
+					if (rl_grant_read(exchange.reply, &fence, &ahead)) {
 						/* Its token stays named, in case the release behind it gets lost. */
 						give_back(attempt, token, fence, &exchange);
 						attempt->repeats++;

@@ -135,9 +135,9 @@ static void many_locks_are_renewed_together(void **state)
 	}
 	pass(20 * S);
 	world_sent();
-	/* They have fallen into step: one is renewed, and the other three with one write behind it. */
+	/* They have fallen into step: one write renews all four. */
 	pass(10 * S);
-	assert_int_equal(world_count(RL_SCRIPT_RENEW), 2);
+	assert_int_equal(world_count(RL_SCRIPT_RENEW), 1);
 	for (int i = 0; i < 3; i++) {
 		assert_true(rl_lock_is_held(&others[i], f->client));
 		assert_int_equal(rl_lock_release(&others[i], f->client, &f->error), RL_OK);
@@ -367,6 +367,124 @@ static void a_lock_that_comes_during_a_renewal_is_not_forgotten(void **state)
 	rl_lock_free(&late.lock);
 }
 
+enum { MANY = 8 };
+
+static void keep_many(fixture *f, rl_lock *locks, int64_t lease_ms)
+{
+	assert_true(rl_keeper_start(f->client->runtime));
+	for (int i = 0; i < MANY; i++) {
+		const char name[2] = {(char) ('a' + i), '\0'};
+
+		rl_lock_init(&locks[i], f->client->prefix, rl_slice_text(name), lease_ms, &f->error);
+		assert_int_equal(rl_lock_acquire(&locks[i], f->client, 0, NULL, &f->error), RL_OK);
+		keep(&locks[i], f->client, 3600 * INT64_C(1000000));
+	}
+}
+
+static int shard_of(const rl_lock *lock)
+{
+	return cluster_shard((store_text) {lock->keys.lock.data, lock->keys.lock.length});
+}
+
+static int begin_cluster(void **state)
+{
+	return begin_in(state, world_begin_cluster(0));
+}
+
+static int begin_replicated(void **state)
+{
+	return begin_in(state, world_begin_cluster(1));
+}
+
+static int begin_sentinels(void **state)
+{
+	return begin_in(state, world_begin_sentinels(0));
+}
+
+/* The silent one is the node in the DSN, and the leases are shorter than a timeout. */
+static void a_silent_master_delays_no_other(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[MANY];
+	int healthy = 0;
+
+	sim_profile.sharded = true;
+	told = 0;
+	keep_many(f, locks, 300);
+	world_always(0, ANY, (world_plan) {.travel_us = SIM_NEVER});
+	for (int i = 0; i < MANY; i++) {
+		atomic_store(&locks[i].kept->listens, shard_of(&locks[i]) != 0);
+	}
+	for (int i = 0; i < 10; i++) {
+		pass(500 * MS);
+		world_sent();
+	}
+	assert_int_equal(told, 0);
+	for (int i = 0; i < MANY; i++) {
+		assert_int_equal(rl_lock_is_held(&locks[i], f->client), shard_of(&locks[i]) != 0);
+		healthy += shard_of(&locks[i]) != 0;
+		rl_lock_free(&locks[i]);
+	}
+	assert_in_range(healthy, 1, MANY - 1);
+}
+
+static void a_batch_counts_only_if_the_replicas_have_it(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[MANY];
+
+	keep_many(f, locks, 30000);
+	world_sent();
+	pass(11 * S);
+	assert_int_equal(world_count(RL_SCRIPT_RENEW), 1);
+	world_stop(2, false);
+	pass(15 * S);
+	for (int i = 0; i < MANY; i++) {
+		assert_in_range(rl_lock_remaining(&locks[i], f->client), 13 * S, 14 * S);
+		rl_lock_free(&locks[i]);
+	}
+}
+
+static void a_lease_follows_its_slot(void **state)
+{
+	fixture *f = begin_kept(state);
+
+	cluster_open(1);
+	cluster_move_key(process_lock_key());
+	pass(60 * S);
+	cluster_move_key((store_text) {"{p:n}:redislock:fence", 21});
+	cluster_close();
+	pass(60 * S);
+	assert_int_equal(told, 0);
+	assert_int_equal(release(f), RL_OK);
+}
+
+static void a_lease_follows_a_failover(void **state)
+{
+	fixture *f = begin_kept(state);
+
+	pass(15 * S);
+	cluster_fail_over(true);
+	pass(60 * S);
+	assert_int_equal(told, 0);
+	assert_true(is_held(f));
+	assert_string_equal(world_holder(cluster_home()), "A");
+}
+
+static void released_locks_do_not_pile_up(void **state)
+{
+	fixture *f = begin_kept(state);
+	rl_kept *first = f->lock.kept;
+
+	atomic_fetch_add(&first->references, 1);
+	for (int i = 0; i < 3; i++) {
+		assert_int_equal(release(f), RL_OK);
+		begin_kept(state);
+	}
+	assert_int_equal(atomic_load(&first->references), 1);
+	rl_kept_release(first);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -383,6 +501,11 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_quorum_is_renewed_while_a_majority_answers, begin_quorum, end_kept),
 		cmocka_unit_test_setup_teardown(a_silent_server_costs_no_lease_elsewhere, begin_quorum, end_kept),
 		cmocka_unit_test_setup_teardown(a_lock_that_comes_during_a_renewal_is_not_forgotten, begin, end_kept),
+		cmocka_unit_test_setup_teardown(a_silent_master_delays_no_other, begin_cluster, end_kept),
+		cmocka_unit_test_setup_teardown(a_batch_counts_only_if_the_replicas_have_it, begin_replicated, end_kept),
+		cmocka_unit_test_setup_teardown(a_lease_follows_its_slot, begin_cluster, end_kept),
+		cmocka_unit_test_setup_teardown(a_lease_follows_a_failover, begin_sentinels, end_kept),
+		cmocka_unit_test_setup_teardown(released_locks_do_not_pile_up, begin, end_kept),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

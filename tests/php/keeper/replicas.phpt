@@ -55,6 +55,5 @@ $replica->kill();
 wait_until(fn () => !$strict->isHeld(), 'an unconfirmed renewal does not count');
 same(true, $plain->isHeld(), 'the other client needs no replica');
 done();
-?>
 --EXPECT--
 11 checks passed

@@ -1,0 +1,138 @@
+#include "rl_pipeline_io.h"
+
+#include "rl_call_private.h"
+
+bool rl_pipeline_has(const rl_pipeline *pipeline, rl_request_outcome outcome)
+{
+	for (int i = 0; i < pipeline->count; i++) {
+		if (pipeline->requests[i].outcome == outcome) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* The first use of a script carries its text, so that an empty script cache does not cost a second round trip. */
+static rl_form choose_form(const rl_pipeline *pipeline, const rl_request *request, unsigned script, unsigned *loaded)
+{
+	const bool alone = pipeline->count == 1 && pipeline->call->client->node_count == 0;
+	const bool first = (*loaded & script) == 0;
+
+	*loaded |= script;
+	return request->by_text || (first && !alone) ? RL_BY_TEXT : RL_BY_HASH;
+}
+
+bool rl_pipeline_write(rl_pipeline *pipeline, int64_t moment, int64_t until)
+{
+	rl_call *call = pipeline->call;
+	rl_connection *connection = pipeline->connection;
+	const int replicas = call->client->endpoint->replicas;
+	rl_command command, asking;
+	unsigned loaded = 0;
+
+	rl_command_init_plain(&asking, "ASKING");
+	for (int i = 0; i < pipeline->count; i++) {
+		rl_request *request = &pipeline->requests[i];
+		rl_form form;
+
+		request->sent_at = moment;
+		pipeline->kind->build(call, request, &command);
+		if (i == 0 && rl_masters_can_change(call->client->masters)) {
+			call->reused = pipeline->reused;
+			rl_prelude_send(&pipeline->prelude, call, connection, &command, pipeline->sentinels_asked, moment);
+		}
+		form = choose_form(pipeline, request, rl_script_bit(command.script), &loaded);
+		if ((request->asking && rl_connection_queue(connection, &asking, RL_BY_TEXT, moment) == 0)
+			|| rl_connection_queue(connection, &command, form, moment) == 0) {
+			return false;
+		}
+		request->outcome = RL_REQUEST_UNKNOWN;
+		pipeline->unreplicated = command.lasting && replicas > 0;
+		if (pipeline->kind->releases && rl_masters_can_change(call->client->masters)) {
+			rl_masters_note_release(call->client->masters, &command, moment);
+		}
+	}
+	if (pipeline->unreplicated) {
+		rl_call_send_wait(connection, replicas, moment, until);
+	}
+	return true;
+}
+
+/* Whether the error in call->error concerns the whole server, and not only this request's key or slot. */
+static bool concerns_server(const rl_pipeline *pipeline, const rl_request *request, rl_slice text)
+{
+	const rl_call *call = pipeline->call;
+
+	if (call->client->masters != NULL && rl_slice_begins_with(text, "CLUSTERDOWN Hash slot")) {
+		return rl_masters_owner(call->client->masters, request->slot) == pipeline->server;
+	}
+	return rl_call_is_denied(call) || (rl_error_is_transient(call->error) && !rl_slice_begins_with(text, "TRYAGAIN"));
+}
+
+static rl_request_outcome read_error(rl_pipeline *pipeline, rl_request *request, rl_slice text)
+{
+	rl_call *call = pipeline->call;
+	rl_masters *masters = call->client->masters;
+	rl_redirection redirection;
+
+	if (pipeline->misplaced) {
+		return RL_REQUEST_NOT_RUN;
+	}
+	rl_error_set_reply(call->error, pipeline->server->display, text.data, text.length);
+	if (rl_slice_begins_with(text, "NOSCRIPT") && !request->by_text) {
+		request->by_text = true;
+		return RL_REQUEST_RESEND;
+	}
+	if (masters != NULL && call->client->endpoint->sentinel == NULL && rl_redirection_read(text, &redirection)) {
+		request->server = rl_masters_redirect(masters, &redirection, pipeline->server, rl_call_now(call));
+		request->asking = redirection.asks && request->server != NULL;
+		return request->server == NULL ? RL_REQUEST_NOT_RUN : RL_REQUEST_RESEND;
+	}
+	pipeline->unavailable = pipeline->unavailable || concerns_server(pipeline, request, text);
+	return RL_REQUEST_NOT_RUN;
+}
+
+static void read_request(rl_pipeline *pipeline, const rl_reply *reply)
+{
+	rl_request *request = &pipeline->requests[pipeline->replies];
+
+	if (request->asking && !pipeline->asking_answered) {
+		pipeline->asking_answered = true;
+		return;
+	}
+	pipeline->asking_answered = false;
+	pipeline->replies++;
+	if (reply->type == RL_REPLY_ERROR) {
+		request->outcome = read_error(pipeline, request, rl_reply_text(reply, &reply->root));
+	} else {
+		request->outcome = pipeline->kind->read(reply, &request->value);
+		request->asking = request->by_text = false;
+	}
+}
+
+rl_progress rl_pipeline_read(rl_pipeline *pipeline)
+{
+	rl_call *call = pipeline->call;
+
+	/* WAIT matters only if something was written. */
+	while (
+		pipeline->replies < pipeline->count || (pipeline->unreplicated && rl_pipeline_has(pipeline, RL_REQUEST_YES))) {
+		const rl_reply *reply;
+		const rl_progress progress = rl_connection_receive(pipeline->connection, &reply);
+		int64_t replicas;
+
+		if (progress != RL_READY) {
+			return progress;
+		}
+		if (pipeline->prelude_replies < pipeline->prelude.count) {
+			pipeline->misplaced |= !rl_prelude_read(&pipeline->prelude, call, pipeline->prelude_replies++, reply);
+		} else if (pipeline->replies < pipeline->count) {
+			read_request(pipeline, reply);
+		} else {
+			pipeline->unreplicated = !rl_reply_number(reply, RL_REPLY_ROOT, call->client->endpoint->replicas, INT64_MAX,
+				&replicas);
+			break;
+		}
+	}
+	return RL_READY;
+}

@@ -1,0 +1,50 @@
+/* One command of a batch, and what became of it. */
+#ifndef RL_REQUEST_H
+#define RL_REQUEST_H
+
+#include "rl_call.h"
+
+/* Enough for MOVED, ASK and NOSCRIPT in a row. After that the nodes disagree, and a pause helps more. */
+enum {
+	RL_REQUEST_MAX_RESENDS = 4
+};
+
+typedef enum rl_request_outcome {
+	RL_REQUEST_NOT_RUN, /* unsent, or refused with an error */
+	RL_REQUEST_RESEND,  /* not run, and sending it again at once will help: MOVED, ASK, NOSCRIPT */
+	RL_REQUEST_UNKNOWN, /* it may have run; or it ran, but on a former master or without enough replicas */
+	RL_REQUEST_NO,
+	RL_REQUEST_YES
+} rl_request_outcome;
+
+typedef struct rl_request {
+	void *subject; /* the caller's */
+	int slot;
+	rl_endpoint *server; /* see rl_batch_route() */
+	bool asking;         /* ASK named that server */
+	bool by_text;        /* the server did not know the script */
+	rl_request_outcome outcome;
+	int64_t value;   /* as rl_request_kind.read() has set it */
+	int64_t sent_at; /* a moment before the first byte was written */
+} rl_request;
+
+typedef struct rl_request_kind {
+	void (*build)(const rl_call *call, const rl_request *request, rl_command *command);
+	/* Reads a reply that is not an error. RL_REQUEST_UNKNOWN: it has an unexpected shape. */
+	rl_request_outcome (*read)(const rl_reply *reply, int64_t *value);
+	/* Optional: builds a release, which follows a request of unknown outcome on the same connection. */
+	void (*undo)(const rl_request *request, rl_command *command);
+	bool releases;
+} rl_request_kind;
+
+static inline rl_request rl_request_make(void *subject, rl_slice key)
+{
+	return (rl_request) {.subject = subject, .slot = rl_slot_of(key)};
+}
+
+static inline bool rl_request_is_answered(const rl_request *request)
+{
+	return request->outcome == RL_REQUEST_YES || request->outcome == RL_REQUEST_NO;
+}
+
+#endif

@@ -1,0 +1,274 @@
+#include "rl_renewer.h"
+
+#include "../lock/rl_commands.h"
+
+#include <stdlib.h>
+
+enum {
+	/* Keeps Redis busy for a few milliseconds. */
+	BATCH_MAX = 512,
+	/* A short lease shortens the client's timeouts, but not below this. */
+	LEAST_TIMEOUT_US = RL_US_PER_S,
+	/* How long the next batch waits for the slower nodes of a quorum. */
+	MOST_LINGER_US = 50 * RL_US_PER_MS
+};
+
+/* The due leases of one master. Outside a cluster a client has one queue. */
+typedef struct master_queue {
+	struct master_queue *next;
+	rl_endpoint *server; /* see rl_batch_route() */
+	rl_scheduled *first;
+	rl_scheduled *last;
+	rl_batch *batch;
+	bool undecided; /* the leases of the batch are not back in the schedule yet */
+	int count;
+	rl_request *requests[BATCH_MAX]; /* of the batch; each holds a reference to its lease */
+	int64_t shortest_lease_ms;       /* of the batch */
+	int64_t pause_us;                /* after the master's last failure; 0: it answered */
+	int64_t resume_at;
+	rl_call call;
+	rl_error error;
+} master_queue;
+
+static void build_renewal(const rl_call *call, const rl_request *request, rl_command *command)
+{
+	const rl_scheduled *lease = request->subject;
+
+	(void) call;
+	rl_command_renew(command, &lease->keys, lease->token, rl_scheduled_lease_ms(lease, request->sent_at));
+}
+
+static const rl_request_kind renewal = {.build = build_renewal, .read = rl_renewal_read};
+
+static bool never_interrupted(void *context)
+{
+	(void) context;
+	return false;
+}
+
+/* The thread cannot run the application's callable, so it uses the credential that the owner obtained last. */
+static bool log_in(void *context, void *login, rl_buffer *user, rl_buffer *password)
+{
+	const rl_renewer *renewer = login;
+	rl_credential copy = {0};
+
+	(void) context;
+	rl_credential_copy(&copy, &renewer->client->credential);
+	*user = copy.user;
+	*password = copy.password;
+	return false;
+}
+
+rl_renewer *rl_renewer_new(const rl_client *client, const rl_runtime *runtime)
+{
+	rl_renewer *renewer = calloc(1, sizeof(*renewer));
+	rl_client settings = *client;
+
+	if (renewer == NULL) {
+		return NULL;
+	}
+	renewer->runtime = *runtime;
+	renewer->runtime.interrupted = never_interrupted;
+	renewer->runtime.log_in = log_in;
+	renewer->runtime.outages = &renewer->outages;
+	renewer->runtime.masters = NULL;
+	renewer->runtime.connections = rl_pool_new();
+	settings.runtime = &renewer->runtime;
+	settings.login = renewer;
+	renewer->client = renewer->runtime.connections == NULL ? NULL : rl_client_copy(client, &settings);
+	if (renewer->client == NULL) {
+		rl_pool_free(renewer->runtime.connections);
+		free(renewer);
+		return NULL;
+	}
+	return renewer;
+}
+
+static void put_back_unsent(rl_renewer *renewer, rl_scheduled *lease, int64_t moment)
+{
+	lease->request.outcome = RL_REQUEST_NOT_RUN;
+	rl_schedule_put_back(&renewer->schedule, lease, moment);
+}
+
+/* NULL: no memory. */
+static master_queue *queue_of(rl_renewer *renewer, rl_endpoint *server)
+{
+	master_queue **link = &renewer->queues;
+
+	while (*link != NULL && (*link)->server != server) {
+		link = &(*link)->next;
+	}
+	if (*link == NULL) {
+		*link = calloc(1, sizeof(**link));
+		if (*link != NULL) {
+			(*link)->server = server;
+		}
+	}
+	return *link;
+}
+
+/* Appends each lease of the list to the queue of the master that has it now. */
+static void distribute(rl_renewer *renewer, rl_scheduled *leases, int64_t moment)
+{
+	while (leases != NULL) {
+		rl_scheduled *lease = leases;
+		master_queue *queue;
+
+		leases = lease->next;
+		lease->next = NULL;
+		rl_batch_route(renewer->client, &lease->request, moment);
+		queue = queue_of(renewer, lease->request.server);
+		if (queue == NULL) {
+			put_back_unsent(renewer, lease, moment);
+			continue;
+		}
+		*(queue->first == NULL ? &queue->first : &queue->last->next) = lease;
+		queue->last = lease;
+	}
+}
+
+static void free_batch(master_queue *queue)
+{
+	rl_batch_free(queue->batch);
+	queue->batch = NULL;
+	while (queue->count > 0) {
+		rl_scheduled *lease = queue->requests[--queue->count]->subject;
+
+		rl_kept_release(&lease->kept);
+	}
+}
+
+static void end_batch(master_queue *queue)
+{
+	if (queue->batch != NULL) {
+		rl_batch_cancel(queue->batch);
+	}
+	free_batch(queue);
+}
+
+static void apply_outcomes(rl_renewer *renewer, master_queue *queue, int64_t moment)
+{
+	queue->undecided = false;
+	for (int i = 0; i < queue->count; i++) {
+		rl_scheduled *lease = queue->requests[i]->subject;
+		const bool renewed = lease->request.outcome == RL_REQUEST_YES;
+
+		if (lease->request.outcome == RL_REQUEST_RESEND && lease->resends == RL_REQUEST_MAX_RESENDS) {
+			/* These nodes only name each other, so the next try starts from the DSN. */
+			rl_masters_failed(renewer->client->masters, queue->call.server, 0, moment);
+		}
+		rl_schedule_put_back(&renewer->schedule, lease, moment);
+		if (renewed) {
+			rl_stats_count(renewer->runtime.stats, lease->group, RL_COUNT_RENEWED);
+		}
+	}
+	if (queue->batch != NULL && !rl_batch_has_failed(queue->batch)) {
+		queue->pause_us = 0;
+		queue->resume_at = moment + rl_clock_earlier(queue->shortest_lease_ms * RL_US_PER_MS / 100, MOST_LINGER_US);
+		return;
+	}
+	queue->pause_us = rl_schedule_backoff(queue->pause_us, queue->shortest_lease_ms);
+	queue->resume_at = moment + queue->pause_us;
+	/* The waiting leases are routed anew: another server may be their master by now. */
+	while (queue->first != NULL) {
+		rl_scheduled *lease = queue->first;
+
+		queue->first = lease->next;
+		put_back_unsent(renewer, lease, moment);
+	}
+}
+
+static void begin_batch(rl_renewer *renewer, master_queue *queue, int64_t moment)
+{
+	queue->shortest_lease_ms = INT64_MAX;
+	while (queue->first != NULL && queue->count < BATCH_MAX) {
+		rl_scheduled *lease = queue->first;
+
+		queue->first = lease->next;
+		if (!rl_scheduled_is_wanted(lease, moment)) {
+			put_back_unsent(renewer, lease, moment);
+			continue;
+		}
+		atomic_fetch_add(&lease->kept.references, 1);
+		lease->request.outcome = RL_REQUEST_NOT_RUN;
+		queue->requests[queue->count++] = &lease->request;
+		queue->shortest_lease_ms = rl_clock_earlier(queue->shortest_lease_ms, lease->lease_ms);
+	}
+	if (queue->count > 0) {
+		/* One dead connection must not use up the lease, whatever the client's timeouts are. */
+		const int64_t limit_us = queue->shortest_lease_ms * RL_US_PER_MS / 3;
+
+		rl_call_begin(&queue->call, renewer->client, moment, 0, rl_slice_text(""), &queue->error);
+		queue->call.end = INT64_MAX / 2;
+		queue->batch = rl_batch_new(&queue->call, &renewal, queue->requests, queue->count,
+			limit_us < LEAST_TIMEOUT_US ? LEAST_TIMEOUT_US : limit_us);
+		queue->undecided = true;
+	}
+}
+
+static void step_queue(rl_renewer *renewer, master_queue *queue, int64_t moment)
+{
+	rl_batch_state state;
+
+	if (!queue->undecided && queue->first != NULL && moment >= queue->resume_at) {
+		end_batch(queue);
+		begin_batch(renewer, queue, moment);
+	}
+	if (queue->count == 0) {
+		return;
+	}
+	state = queue->batch == NULL ? RL_BATCH_DONE : rl_batch_step(queue->batch);
+	if (state != RL_BATCH_PENDING && queue->undecided) {
+		apply_outcomes(renewer, queue, moment);
+	}
+	if (state == RL_BATCH_DONE) {
+		free_batch(queue);
+		if (queue->pause_us == 0) {
+			queue->resume_at = moment;
+		}
+	}
+}
+
+int64_t rl_renewer_step(rl_renewer *renewer, rl_watchlist *watchlist)
+{
+	const int64_t moment = rl_runtime_now(&renewer->runtime);
+	int64_t next = INT64_MAX;
+
+	distribute(renewer, rl_schedule_take_due(&renewer->schedule, moment), moment);
+	for (master_queue **link = &renewer->queues; *link != NULL;) {
+		master_queue *queue = *link;
+
+		step_queue(renewer, queue, moment);
+		if (queue->batch == NULL && queue->first == NULL && moment >= queue->resume_at + RL_US_PER_S) {
+			*link = queue->next;
+			free(queue);
+			continue;
+		}
+		if (queue->batch != NULL) {
+			rl_batch_watch(queue->batch, watchlist);
+		}
+		if (queue->first != NULL && !queue->undecided) {
+			next = rl_clock_earlier(next, queue->resume_at);
+		}
+		link = &queue->next;
+	}
+	rl_schedule_warn(&renewer->schedule, moment);
+	return rl_clock_earlier(next, rl_schedule_next(&renewer->schedule));
+}
+
+void rl_renewer_free(rl_renewer *renewer)
+{
+	while (renewer->queues != NULL) {
+		master_queue *queue = renewer->queues;
+
+		renewer->queues = queue->next;
+		free_batch(queue);
+		free(queue);
+	}
+	rl_schedule_free(&renewer->schedule);
+	/* Only renewals were sent, so no reply is worth waiting for. */
+	rl_pool_clear(renewer->runtime.connections);
+	rl_pool_free(renewer->runtime.connections);
+	rl_client_release(renewer->client);
+	free(renewer);
+}
