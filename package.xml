@@ -79,27 +79,38 @@ See CHANGELOG.md.
   <file name="src/core/base/rl_stats.h" role="src"/>
   <file name="src/core/base/rl_status.h" role="src"/>
   <file name="src/core/base/rl_thread.h" role="src"/>
+  <file name="src/core/base/rl_timers.h" role="src"/>
   <file name="src/core/base/stats.c" role="src"/>
   <file name="src/core/base/status.c" role="src"/>
   <file name="src/core/base/thread.c" role="src"/>
+  <file name="src/core/base/timers.c" role="src"/>
+  <file name="src/core/call/batch.c" role="src"/>
   <file name="src/core/call/call.c" role="src"/>
   <file name="src/core/call/client.c" role="src"/>
+  <file name="src/core/call/credential.c" role="src"/>
   <file name="src/core/call/discovery.c" role="src"/>
   <file name="src/core/call/exchange.c" role="src"/>
   <file name="src/core/call/failover.c" role="src"/>
   <file name="src/core/call/masters.c" role="src"/>
   <file name="src/core/call/masters_merge.c" role="src"/>
   <file name="src/core/call/outages.c" role="src"/>
+  <file name="src/core/call/pipeline.c" role="src"/>
+  <file name="src/core/call/pipeline_io.c" role="src"/>
   <file name="src/core/call/prelude.c" role="src"/>
   <file name="src/core/call/retry.c" role="src"/>
+  <file name="src/core/call/rl_batch.h" role="src"/>
   <file name="src/core/call/rl_call.h" role="src"/>
   <file name="src/core/call/rl_call_private.h" role="src"/>
   <file name="src/core/call/rl_client.h" role="src"/>
+  <file name="src/core/call/rl_credential.h" role="src"/>
   <file name="src/core/call/rl_discovery.h" role="src"/>
   <file name="src/core/call/rl_masters.h" role="src"/>
   <file name="src/core/call/rl_masters_private.h" role="src"/>
   <file name="src/core/call/rl_outages.h" role="src"/>
+  <file name="src/core/call/rl_pipeline.h" role="src"/>
+  <file name="src/core/call/rl_pipeline_io.h" role="src"/>
   <file name="src/core/call/rl_prelude.h" role="src"/>
+  <file name="src/core/call/rl_request.h" role="src"/>
   <file name="src/core/call/rl_runtime.h" role="src"/>
   <file name="src/core/call/rl_sentinels.h" role="src"/>
   <file name="src/core/call/routes.c" role="src"/>
@@ -107,12 +118,17 @@ See CHANGELOG.md.
   <file name="src/core/call/slots.c" role="src"/>
   <file name="src/core/call/unawaited.c" role="src"/>
   <file name="src/core/keeper/keeper.c" role="src"/>
+  <file name="src/core/keeper/renewer.c" role="src"/>
   <file name="src/core/keeper/rl_keeper.h" role="src"/>
+  <file name="src/core/keeper/rl_renewer.h" role="src"/>
+  <file name="src/core/keeper/rl_schedule.h" role="src"/>
+  <file name="src/core/keeper/schedule.c" role="src"/>
   <file name="src/core/lock/account.c" role="src"/>
   <file name="src/core/lock/commands.c" role="src"/>
   <file name="src/core/lock/kept.c" role="src"/>
   <file name="src/core/lock/keys.c" role="src"/>
   <file name="src/core/lock/lock.c" role="src"/>
+  <file name="src/core/lock/lock_batch.c" role="src"/>
   <file name="src/core/lock/lock_calls.c" role="src"/>
   <file name="src/core/lock/lock_set.c" role="src"/>
   <file name="src/core/lock/rl_account.h" role="src"/>
@@ -121,6 +137,7 @@ See CHANGELOG.md.
   <file name="src/core/lock/rl_keys.h" role="src"/>
   <file name="src/core/lock/rl_lease.h" role="src"/>
   <file name="src/core/lock/rl_lock.h" role="src"/>
+  <file name="src/core/lock/rl_lock_batch.h" role="src"/>
   <file name="src/core/lock/rl_lock_calls.h" role="src"/>
   <file name="src/core/lock/rl_lock_set.h" role="src"/>
   <file name="src/core/lock/rl_topology.h" role="src"/>
@@ -410,6 +427,7 @@ See CHANGELOG.md.
   <file name="tests/php/keeper/deployments.phpt" role="test"/>
   <file name="tests/php/keeper/fpm.phpt" role="test"/>
   <file name="tests/php/keeper/kept.inc" role="test"/>
+  <file name="tests/php/keeper/login.phpt" role="test"/>
   <file name="tests/php/keeper/processes.phpt" role="test"/>
   <file name="tests/php/keeper/races.phpt" role="test"/>
   <file name="tests/php/keeper/renewals.phpt" role="test"/>
@@ -457,6 +475,7 @@ See CHANGELOG.md.
   <file name="tests/php/permits/referee.phpt" role="test"/>
   <file name="tests/php/permits/refused.phpt" role="test"/>
   <file name="tests/php/permits/semaphore.phpt" role="test"/>
+  <file name="tests/php/permits/set_batches.phpt" role="test"/>
   <file name="tests/php/permits/several.phpt" role="test"/>
   <file name="tests/php/permits/shared.phpt" role="test"/>
   <file name="tests/php/permits/signal.phpt" role="test"/>

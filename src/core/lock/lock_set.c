@@ -1,8 +1,23 @@
 #include "rl_lock_set.h"
 
 #include "../base/rl_clock.h"
+#include "rl_lock_batch.h"
 
 #include <stdlib.h>
+
+enum {
+	/* In one call. Each batch sends all remaining locks, so without a limit the work could grow with their square. */
+	BATCHES_MAX = 4,
+	MOST_YIELD_US = 100 * RL_US_PER_MS
+};
+
+/* One call of a set. */
+typedef struct set_call {
+	rl_call call;
+	int batches;
+	int count;
+	rl_member members[RL_LOCK_BATCH_MAX];
+} set_call;
 
 static int compare(const void *a, const void *b)
 {
@@ -24,63 +39,114 @@ bool rl_lock_set_sort(rl_lock_set *set)
 	return true;
 }
 
-/* All locks together have the time that a call for one has, because a server that hangs does so for each. */
-static int64_t end_of_call(const rl_client *client)
+static int64_t now(const rl_client *client)
 {
-	return rl_runtime_now(client->runtime) + 2 * client->timeout_us;
+	return rl_runtime_now(client->runtime);
+}
+
+/* All locks together have the time that a call for one has, because a server that hangs does so for each. */
+static void begin(set_call *work, const rl_lock_set *set, const rl_client *client, int64_t lease_ms, rl_error *error)
+{
+	rl_call_begin(&work->call, client, now(client), 0, set->locks[0].keys.lock, error);
+	work->batches = 0;
+	work->count = set->count;
+	for (int i = 0; i < set->count; i++) {
+		work->members[i] = (rl_member) {.lock = &set->locks[i], .lease_ms = lease_ms};
+	}
+}
+
+/* Whether to send a batch for the members from `first` on. */
+static bool wants_batch(set_call *work, int first)
+{
+	return !work->members[first].done && work->count - first > 1 && work->batches++ < BATCHES_MAX;
+}
+
+/* A failure to connect does not mean that nothing was sent, if a batch went out before. */
+static rl_status blame(set_call *work, const rl_member *member, rl_status status, const char *name)
+{
+	return status == RL_CONNECTION && member->maybe_run ? rl_call_uncertain(&work->call, name) : status;
 }
 
 /* In reverse. Nobody waits for the answers: what is left of the call's time is for the next try. */
-static void give_back(rl_lock_set *set, const rl_client *client, int count)
+static void give_back(rl_lock_set *set, const rl_client *client)
 {
-	while (count-- > 0) {
-		rl_lock_abandon(&set->locks[count], client);
+	for (int i = set->count; i-- > 0;) {
+		rl_lock_abandon(&set->locks[i], client);
 	}
 }
 
-/* The first ones may have waited for the last one for long: then their leases begin anew. */
+/* The first ones may have waited for the last one for long: then the leases begin anew. */
 static rl_status refresh(rl_lock_set *set, const rl_client *client, rl_error *error)
 {
-	const int64_t until = end_of_call(client);
+	const int64_t lease_ms = set->locks[0].lease_ms;
 
-	for (int i = 0; i < set->count - 1; i++) {
-		rl_lock *lock = &set->locks[i];
-		rl_status status;
-
-		if (rl_lock_remaining(lock, client) >= lock->lease_ms * RL_US_PER_MS * 9 / 10) {
-			continue;
-		}
-		status = rl_lock_renew_until(lock, client, lock->lease_ms, until, error);
-		if (status != RL_OK) {
-			return status;
-		}
+	if (set->count == 1 || rl_lock_set_remaining(set, client) >= lease_ms * RL_US_PER_MS * 9 / 10) {
+		return RL_OK;
 	}
-	return RL_OK;
+	return rl_lock_set_renew(set, client, lease_ms, error);
+}
+
+/* Returns how many members it took, from `first` on. */
+static int take_batch(set_call *work, int first, int64_t wait_until)
+{
+	rl_call *call = &work->call;
+	const int taken = rl_lock_batch_acquire(call, &work->members[first], work->count - first);
+	const int64_t moment = now(call->client);
+
+	if (taken > 0 && first + taken < work->count && work->members[first + taken].request.outcome == RL_REQUEST_NO
+			&& moment >= wait_until && !call->stopped) {
+		/* The holder may be a batch that lost an earlier name to ours. Let it back out, or both sets would fail. */
+		rl_call_sleep(call, moment + rl_clock_earlier(moment - call->started + 2 * RL_US_PER_MS, MOST_YIELD_US));
+	}
+	return taken;
+}
+
+/* The first lock is taken alone: it decides between callers that want the same set. */
+static rl_status take_all(rl_lock_set *set, const rl_client *client, int64_t wait_until, rl_error *error)
+{
+	rl_status status = RL_OK;
+	set_call work;
+
+	begin(&work, set, client, set->locks[0].lease_ms, error);
+	for (int i = 0; i < set->count && status == RL_OK; i++) {
+		const int64_t moment = now(client);
+		int64_t left;
+
+		rl_call_begin(&work.call, client, moment, moment < wait_until ? wait_until - moment : 0,
+			set->locks[i].keys.lock, error);
+		/* On a quorum each lock needs rounds of its own to agree on its fence. */
+		if (i > 0 && client->node_count == 0 && wants_batch(&work, i)) {
+			i += take_batch(&work, i, wait_until);
+		}
+		if (work.call.stopped || i == set->count) {
+			return work.call.stopped ? RL_INTERRUPTED : RL_OK;
+		}
+		left = wait_until - now(client);
+		status = rl_lock_acquire_until(&set->locks[i], client, left > 0 ? left / RL_US_PER_MS : 0, work.call.end, error);
+		status = blame(&work, &work.members[i], status, "acquire");
+	}
+	return status;
 }
 
 rl_status rl_lock_set_acquire(rl_lock_set *set, const rl_client *client, int64_t wait_ms, rl_error *error)
 {
-	const int64_t until = rl_runtime_now(client->runtime) + wait_ms * RL_US_PER_MS;
+	const int64_t until = now(client) + wait_ms * RL_US_PER_MS;
 
+	/* A set that has lost one lock may still hold later ones, and must not wait with them. */
+	for (int i = 0; i < set->count; i++) {
+		if (rl_lock_is_held(&set->locks[i], client)) {
+			rl_lock_abandon(&set->locks[i], client);
+		}
+	}
 	for (;;) {
-		rl_status status = RL_OK;
-		int taken = 0;
+		const rl_status taken = take_all(set, client, until, error);
+		const rl_status status = taken == RL_OK ? refresh(set, client, error) : taken;
 
-		while (status == RL_OK && taken < set->count) {
-			int64_t left = until - rl_runtime_now(client->runtime);
-
-			status = rl_lock_acquire(&set->locks[taken], client, left > 0 ? left / RL_US_PER_MS : 0, NULL, error);
-			taken += status == RL_OK;
-		}
 		if (status == RL_OK) {
-			status = refresh(set, client, error);
-			if (status == RL_OK) {
-				return RL_OK;
-			}
+			return RL_OK;
 		}
-		/* The one that failed may have been taken as well. */
-		give_back(set, client, taken < set->count ? taken + 1 : taken);
-		if (status != RL_NO || taken < set->count || rl_runtime_now(client->runtime) >= until) {
+		give_back(set, client);
+		if (status != RL_NO || taken != RL_OK || now(client) >= until) {
 			return status;
 		}
 		/* All were there, and the first ones had expired by then. */
@@ -89,34 +155,71 @@ rl_status rl_lock_set_acquire(rl_lock_set *set, const rl_client *client, int64_t
 
 rl_status rl_lock_set_renew(rl_lock_set *set, const rl_client *client, int64_t lease_ms, rl_error *error)
 {
-	const int64_t until = end_of_call(client);
+	rl_status status = RL_OK;
+	set_call work;
 
-	for (int i = 0; i < set->count; i++) {
-		rl_status status = rl_lock_renew_until(&set->locks[i], client, lease_ms, until, error);
+	begin(&work, set, client, lease_ms, error);
+	for (int i = 0; i < set->count && status == RL_OK; i++) {
+		rl_member *member = &work.members[i];
 
-		if (status != RL_OK) {
-			return status;
+		if (wants_batch(&work, i)) {
+			rl_lock_batch_renew(&work.call, member, set->count - i);
+			while (i < set->count - 1 && member->done && member->status == RL_OK) {
+				member = &work.members[++i];
+			}
 		}
+		if (work.call.stopped) {
+			return RL_INTERRUPTED;
+		}
+		status = member->done ? member->status
+			: blame(&work, member, rl_lock_renew_until(member->lock, client, lease_ms, work.call.end, error), "renew");
 	}
-	return RL_OK;
+	return status;
+}
+
+static rl_status release_member(const set_call *work, const rl_member *member, rl_error *error)
+{
+	if (!member->done) {
+		/* After an interruption the releases are only written. */
+		return rl_lock_release_until(member->lock, work->call.client, work->call.stopped ? 0 : work->call.end,
+			member->maybe_run, error);
+	}
+	if (member->status == RL_UNCERTAIN) {
+		rl_error_set(error, RL_UNCERTAIN, "release was sent twice, and the first one may have released the lock");
+	}
+	return member->status;
 }
 
 rl_status rl_lock_set_release(rl_lock_set *set, const rl_client *client, rl_error *error)
 {
-	const int64_t until = end_of_call(client);
 	rl_status worst = RL_OK;
+	bool may_batch = true;
+	rl_error problem;
+	set_call work;
 
-	for (int i = set->count; i-- > 0;) {
-		rl_error problem;
-		rl_status status = rl_lock_release_until(&set->locks[i], client, until, &problem);
+	begin(&work, set, client, 0, &problem);
+	/* In reverse, so that a waiter that gets the first lock finds the others free. */
+	for (int i = 0; i < set->count; i++) {
+		work.members[i].lock = &set->locks[set->count - 1 - i];
+	}
+	for (int i = 0; i < set->count; i++) {
+		rl_status status;
 
+		if (may_batch && wants_batch(&work, i)) {
+			rl_lock_batch_release(&work.call, &work.members[i], set->count - i);
+			may_batch = false;
+		}
+		status = release_member(&work, &work.members[i], &problem);
+		if (!work.members[i].done) {
+			may_batch = status == RL_OK || status == RL_NO;
+		}
 		/* A failure says more than "not ours". */
 		if (status != RL_OK && (worst == RL_OK || worst == RL_NO)) {
 			worst = status;
 			*error = problem;
 		}
 	}
-	return worst;
+	return work.call.stopped ? RL_INTERRUPTED : worst;
 }
 
 int64_t rl_lock_set_remaining(const rl_lock_set *set, const rl_client *client)

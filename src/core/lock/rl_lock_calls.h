@@ -31,10 +31,18 @@ rl_status rl_lock_release(rl_lock *lock, const rl_client *client, rl_error *erro
 
 /*
  * The same for one of several locks, which have the time until then together. Once that is over, a release is written,
- * and nobody waits for its answer.
+ * and nobody waits for its answer. sent_before: a batch may have released the lock already.
  */
+rl_status rl_lock_acquire_until(rl_lock *lock, const rl_client *client, int64_t wait_ms, int64_t until, rl_error *error);
 rl_status rl_lock_renew_until(rl_lock *lock, const rl_client *client, int64_t lease_ms, int64_t until, rl_error *error);
-rl_status rl_lock_release_until(rl_lock *lock, const rl_client *client, int64_t until, rl_error *error);
+rl_status rl_lock_release_until(rl_lock *lock, const rl_client *client, int64_t until, bool sent_before,
+	rl_error *error);
+
+/* The steps that batches share with the calls above: ending an earlier ownership, and applying what Redis has said. */
+void rl_lock_prepare_acquire(rl_lock *lock, rl_call *call);
+rl_status rl_lock_apply_renewal(rl_lock *lock, const rl_client *client, rl_status status, int64_t valid_until);
+rl_status rl_lock_apply_release(rl_lock *lock, const rl_client *client, rl_status status,
+	const rl_release_result *result);
 
 /*
  * Writes the release without waiting for its answer. False: the lease is over, or no connection is ready. Then

@@ -1,6 +1,9 @@
 /*
- * Several locks at once: all or none. They are taken one after the other, always in the same order, so that nobody waits for
- * somebody who waits for him. Each has its own queue and its own fence.
+ * Several locks at once: all or none. Each has its own queue and its own fence. A caller waits for a lock only while it
+ * holds none that sorts behind it, so sets cannot deadlock.
+ *
+ * The commands go out in batches. The first lock that a batch leaves undecided gets a call of its own, which waits,
+ * retries or names the error; then the rest is batched again.
  */
 #ifndef RL_LOCK_SET_H
 #define RL_LOCK_SET_H
@@ -8,7 +11,7 @@
 #include "rl_lock_calls.h"
 
 typedef struct rl_lock_set {
-	int count;
+	int count;        /* RL_LOCK_BATCH_MAX at most */
 	rl_lock *locks;   /* sorted by their keys */
 } rl_lock_set;
 

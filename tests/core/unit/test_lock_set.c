@@ -1,7 +1,8 @@
-/* Several locks at once, on a server that does not answer. */
+/* Several locks at once: their round trips, and what happens when a batch fails. */
 #include "fixture.h"
 
 #include "rl_lock_set.h"
+#include "rl_quorum.h"
 
 enum { LOCKS = 5 };
 
@@ -48,21 +49,160 @@ static void a_release_takes_no_longer_than_that_of_one_lock(void **state)
 	end_set(f, &set);
 }
 
-/* Each answer comes in time, but there is no time for all of them. */
-static void slow_answers_take_no_longer_either(void **state)
+static void assert_all_free(fixture *f)
+{
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+
+	end_set(f, &set);
+}
+
+static void count_round_trips(fixture *f, int to_acquire)
+{
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+	int64_t began = sim_now;
+
+	world_always(ANY, ANY, (world_plan) {.travel_us = 100 * MS});
+	assert_int_equal(rl_lock_set_renew(&set, f->client, 60000, &f->error), RL_OK);
+	assert_took(began, 100 * MS);
+	assert_true(rl_lock_set_remaining(&set, f->client) > 59 * S);
+	began = sim_now;
+	assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_OK);
+	assert_took(began, 100 * MS);
+	began = sim_now;
+	assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_OK);
+	assert_took(began, to_acquire * 100 * MS);
+	end_set(f, &set);
+}
+
+static void round_trips_on_one_server(void **state)
+{
+	count_round_trips(*state, 2);
+}
+
+static int begin_cluster(void **state)
+{
+	return begin_in(state, world_begin_cluster(1));
+}
+
+static void round_trips_on_a_cluster_with_replicas(void **state)
+{
+	sim_profile.sharded = true;
+	count_round_trips(*state, 2);
+}
+
+static int begin_quorum(void **state)
+{
+	return begin_with(state, 3);
+}
+
+static void round_trips_on_a_quorum_with_a_silent_node(void **state)
+{
+	fixture *f = *state;
+
+	assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
+	world_stop(2, true);
+	count_round_trips(f, LOCKS);
+}
+
+static void a_minority_renews_nothing(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set;
+
+	assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
+	set = begin_set(f, locks);
+	world_stop(1, false);
+	world_stop(2, true);
+	assert_int_equal(rl_lock_set_renew(&set, f->client, 60000, &f->error), RL_QUORUM);
+	for (int i = 0; i < LOCKS; i++) {
+		assert_true(rl_lock_remaining(&locks[i], f->client) < 30 * S);
+	}
+	end_set(f, &set);
+}
+
+static void an_unreplicated_renewal_extends_nothing(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+
+	world_stop(2, false);
+	assert_int_equal(rl_lock_set_renew(&set, f->client, 60000, &f->error), RL_SERVER);
+	assert_string_equal(f->error.code, "NOREPLICAS");
+	for (int i = 0; i < LOCKS; i++) {
+		assert_true(rl_lock_remaining(&locks[i], f->client) < 30 * S);
+	}
+	end_set(f, &set);
+}
+
+static void a_renewal_takes_no_longer_than_that_of_one_lock(void **state)
 {
 	fixture *f = *state;
 	rl_lock locks[LOCKS];
 	rl_lock_set set = begin_set(f, locks);
 	int64_t began = sim_now;
 
-	world_always(0, ANY, (world_plan) {.answer_us = 900 * MS});
-	assert_int_not_equal(rl_lock_set_renew(&set, f->client, 60000, &f->error), RL_OK);
+	world_always(0, ANY, (world_plan) {.travel_us = 10 * S});
+	assert_int_equal(rl_lock_set_renew(&set, f->client, 60000, &f->error), RL_UNCERTAIN);
 	assert_took(began, 2 * S);
-	world_pass(3 * S);
-	began = sim_now;
-	assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_UNCERTAIN);
-	assert_took(began, 2 * S);
+	end_set(f, &set);
+}
+
+static void a_failed_batch_is_repeated(void **state)
+{
+	const world_plan faults[] = {{.fate = BROKEN}, {.fate = LOST}, {.fate = UNANSWERED}, {.travel_us = 3 * S}};
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+
+	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+		world_next(RL_SCRIPT_RENEW, faults[i]);
+		assert_int_equal(rl_lock_set_renew(&set, f->client, 30000, &f->error), RL_OK);
+		world_next(RL_SCRIPT_RELEASE, faults[i]);
+		assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_OK);
+		world_next(RL_SCRIPT_ACQUIRE, (world_plan) {0});
+		world_next(RL_SCRIPT_ACQUIRE, faults[i]);
+		assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_OK);
+		world_sent();
+	}
+	/* The last batch arrives after this release, and must undo itself. */
+	assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_OK);
+	world_pass(5 * S);
+	assert_all_free(f);
+	end_set(f, &set);
+}
+
+static void an_interrupted_batch_holds_nothing(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+
+	assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_OK);
+	world_always(0, RL_SCRIPT_ACQUIRE, (world_plan) {.travel_us = 200 * MS});
+	world_signal(300 * MS, THROWS);
+	assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_INTERRUPTED);
+	world_plan_nothing();
+	world_pass(1 * S);
+	assert_all_free(f);
+	end_set(f, &set);
+}
+
+static void a_child_forked_during_a_batch_holds_nothing(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+
+	world_next(RL_SCRIPT_RENEW, (world_plan) {.travel_us = 200 * MS});
+	world_signal(100 * MS, FORKS);
+	assert_int_equal(rl_lock_set_renew(&set, f->client, 60000, &f->error), RL_NO);
+	world_sent();
+	assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_NO);
+	assert_sent("");
 	end_set(f, &set);
 }
 
@@ -72,7 +212,15 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_release_takes_no_longer_than_that_of_one_lock),
-		TEST(slow_answers_take_no_longer_either),
+		TEST(a_renewal_takes_no_longer_than_that_of_one_lock),
+		TEST(round_trips_on_one_server),
+		TEST(a_failed_batch_is_repeated),
+		TEST(an_interrupted_batch_holds_nothing),
+		TEST(a_child_forked_during_a_batch_holds_nothing),
+		cmocka_unit_test_setup_teardown(round_trips_on_a_cluster_with_replicas, begin_cluster, end),
+		cmocka_unit_test_setup_teardown(an_unreplicated_renewal_extends_nothing, begin_cluster, end),
+		cmocka_unit_test_setup_teardown(round_trips_on_a_quorum_with_a_silent_node, begin_quorum, end),
+		cmocka_unit_test_setup_teardown(a_minority_renews_nothing, begin_quorum, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

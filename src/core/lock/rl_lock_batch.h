@@ -1,0 +1,35 @@
+/*
+ * The calls of rl_lock_calls.h for many exclusive locks with random tokens, in one round trip. Each function makes one
+ * attempt, and leaves the locks that got no clear answer to its caller. Check call->stopped and call->forked afterwards.
+ */
+#ifndef RL_LOCK_BATCH_H
+#define RL_LOCK_BATCH_H
+
+#include "../call/rl_request.h"
+#include "rl_account.h"
+
+enum {
+	RL_LOCK_BATCH_MAX = 100
+};
+
+/* One lock's part in a call. The caller sets `lock`, and `lease_ms` for an acquire or a renewal. */
+typedef struct rl_member {
+	rl_lock *lock;
+	int64_t lease_ms;
+	bool done;        /* later batches skip it */
+	rl_status status; /* once it is done */
+	bool maybe_run;   /* a command was sent, and its outcome is unknown */
+	rl_before before;
+	rl_request request;
+} rl_member;
+
+/*
+ * Not on a quorum. Returns how many locks at the front were taken. Those behind the first gap are released at once,
+ * because waiting for one lock while holding a later one could deadlock.
+ */
+int rl_lock_batch_acquire(rl_call *call, rl_member *members, int count);
+
+void rl_lock_batch_renew(rl_call *call, rl_member *members, int count);
+void rl_lock_batch_release(rl_call *call, rl_member *members, int count);
+
+#endif

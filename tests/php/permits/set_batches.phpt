@@ -1,0 +1,41 @@
+--TEST--
+LockSet: a batch keeps the order of names, so overlapping sets neither deadlock nor run together
+--EXTENSIONS--
+redislock
+--FILE--
+<?php
+
+require __DIR__ . '/../include/process.inc';
+
+$middle = client()->lock('c', 600.0);
+$middle->acquire();
+$worker = new Worker(<<<'PHP'
+	$set = client($argument)->locks(['a', 'b', 'c', 'd', 'e'], 600.0);
+	tell(array_keys($set->acquire(60.0)));
+	tell($set->release());
+	PHP, prefix());
+wait_until(fn () => redis()->must('EXISTS', side_key(lock_key('c'), 'wait')) === 1, 'the set waits');
+same([false, false, true, true], array_map(is_free(...), ['a', 'b', 'd', 'e']), 'it holds only the earlier names');
+$middle->release();
+same([['a', 'b', 'c', 'd', 'e'], true], [$worker->hear(), $worker->hear()], 'and then gets all');
+
+$code = <<<'PHP'
+	[$prefix, $seed] = $argument;
+	mt_srand($seed);
+	$overlaps = 0;
+	ready();
+	for ($i = 0; $i < 40; $i++) {
+		$names = array_rand(array_flip(range('a', 'l')), 5);
+		client($prefix)->locks($names, 600.0)->synchronized(function () use ($names, $prefix, &$overlaps) {
+			$overlaps += 5 - redis()->must('SADD', "{$prefix}inside", ...$names);
+			redis()->must('SREM', "{$prefix}inside", ...$names);
+		}, 30.0);
+	}
+	tell($overlaps);
+	PHP;
+$workers = array_map(fn (int $seed) => new Worker($code, [prefix(), $seed]), [1, 2, 3]);
+start_together($workers);
+same([0, 0, 0], array_map(fn (Worker $each) => $each->hear(), $workers), 'random sets exclude each other');
+done();
+--EXPECT--
+3 checks passed
