@@ -14,8 +14,37 @@ enum {
 	PATIENCE_US = 10 * RL_US_PER_S
 };
 
+/* A credential that was obtained before a longer wait than this may have expired. */
+enum {
+	CREDENTIAL_AGE_US = 10 * RL_US_PER_S
+};
+
+static bool log_in(const php_redislock_holder *holder, int64_t max_age_us, rl_error *error)
+{
+	if (holder->keep_us == 0 || rl_keeper_log_in(holder->client, max_age_us) == RL_OK) {
+		return true;
+	}
+	rl_error_set(error, RL_INTERRUPTED, "the login callable failed");
+	return false;
+}
+
+bool php_redislock_holder_log_in(const php_redislock_holder *holder, rl_error *error)
+{
+	return log_in(holder, 0, error);
+}
+
+static void abandon(php_redislock_holder *holder)
+{
+	for (int i = holder->count; i-- > 0;) {
+		rl_lock_abandon(&holder->locks[i], holder->client);
+	}
+}
+
 bool php_redislock_holder_prepare(const php_redislock_holder *holder, rl_error *error)
 {
+	if (!log_in(holder, 0, error)) {
+		return false;
+	}
 	if (holder->keep_us == 0 || rl_keeper_start(holder->client->runtime)) {
 		return true;
 	}
@@ -25,6 +54,8 @@ bool php_redislock_holder_prepare(const php_redislock_holder *holder, rl_error *
 
 rl_status php_redislock_holder_begin(php_redislock_holder *holder, rl_error *error)
 {
+	rl_status status;
+
 	holder->given_up = holder->guarded = false;
 	/* A callback that takes its lock again has been interrupted all the same. */
 	holder->interrupted = holder->interrupted && holder->listeners > 0;
@@ -32,7 +63,13 @@ rl_status php_redislock_holder_begin(php_redislock_holder *holder, rl_error *err
 	if (holder->keep_us > 0) {
 		holder->keep_until = rl_runtime_now(holder->client->runtime) + holder->keep_us;
 	}
-	return php_redislock_holder_keep(holder, error);
+	status = php_redislock_holder_keep(holder, error);
+	if (status == RL_OK && !log_in(holder, CREDENTIAL_AGE_US, error)) {
+		abandon(holder);
+		holder->given_up = true;
+		return error->status;
+	}
+	return status;
 }
 
 rl_status php_redislock_holder_keep(php_redislock_holder *holder, rl_error *error)
@@ -51,9 +88,7 @@ rl_status php_redislock_holder_keep(php_redislock_holder *holder, rl_error *erro
 		php_redislock_holder_listen(holder, 0);
 		return RL_OK;
 	}
-	for (int i = holder->count; i-- > 0;) {
-		rl_lock_abandon(&holder->locks[i], holder->client);
-	}
+	abandon(holder);
 	return rl_error_set(error, RL_SYSTEM, "out of memory");
 }
 

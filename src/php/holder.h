@@ -9,7 +9,7 @@ typedef struct php_redislock_holder {
 	/* Borrowed from the object that embeds the holder. */
 	rl_lock *locks;
 	int count;
-	const rl_client *client;
+	rl_client *client;
 
 	int64_t keep_us;      /* for how long the leases are renewed in the background; 0: they are not */
 	int64_t keep_until;   /* the end of that, in the present ownership */
@@ -23,6 +23,9 @@ typedef struct php_redislock_holder {
 
 /* Starts the renewal thread if it will be needed. Called before anything is sent. False: `error` says why not. */
 bool php_redislock_holder_prepare(const php_redislock_holder *holder, rl_error *error);
+
+/* Gives the renewal thread a fresh credential, if it needs one. False: the login callable has thrown. */
+bool php_redislock_holder_log_in(const php_redislock_holder *holder, rl_error *error);
 
 /* An ownership begins, and with it the time for which it is renewed. On failure the locks are released. */
 rl_status php_redislock_holder_begin(php_redislock_holder *holder, rl_error *error);

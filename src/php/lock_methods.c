@@ -116,7 +116,7 @@ rl_status php_redislock_acquire(php_redislock_lock *lock, bool shared, int64_t w
 		return rl_error_set(error, RL_SYSTEM, "out of memory");
 	}
 	if (!php_redislock_holder_prepare(&lock->holder, error)) {
-		return RL_SYSTEM;
+		return error->status;
 	}
 	status = rl_lock_acquire(&lock->core, client, wait_ms, token, error);
 	if (status != RL_OK) {
@@ -139,7 +139,7 @@ static rl_status attach(php_redislock_lock *lock, rl_slice token, rl_error *erro
 	rl_status status;
 
 	if (!php_redislock_holder_prepare(&lock->holder, error)) {
-		return RL_SYSTEM;
+		return error->status;
 	}
 	status = rl_lock_attach(&lock->core, lock->client, token, error);
 	return status == RL_OK ? php_redislock_holder_begin(&lock->holder, error) : status;
@@ -240,7 +240,8 @@ PHP_METHOD(RedisLock, renew)
 	if (is_null) {
 		lease_ms = lock->core.lease_ms;
 	}
-	status = rl_lock_renew(&lock->core, lock->client, lease_ms, &error);
+	status = php_redislock_holder_log_in(&lock->holder, &error)
+		? rl_lock_renew(&lock->core, lock->client, lease_ms, &error) : error.status;
 	if (status == RL_OK || status == RL_NO) {
 		RETVAL_BOOL(status == RL_OK);
 	} else {

@@ -121,11 +121,6 @@ bool php_redislock_lock_construct(zend_object *object, zend_string *name, double
 	if (!php_redislock_read_ttl(ttl_number, ttl, client, &lease_ms)) {
 		return false;
 	}
-	if (keep_us > 0 && client->login != NULL) {
-		/* The thread that renews cannot run PHP code. */
-		zend_value_error("$renewFor needs a client with the password in its DSN: $login is not asked in the background");
-		return false;
-	}
 	if (!init_core(lock, client->prefix, name, lease_ms)) {
 		return false;
 	}

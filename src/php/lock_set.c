@@ -1,6 +1,7 @@
 #include "lock_set.h"
 
 #include "../core/base/rl_clock.h"
+#include "../core/lock/rl_lock_batch.h"
 #include "arguments.h"
 #include "exceptions.h"
 #include "grant.h"
@@ -10,7 +11,7 @@
 #include "zend_exceptions.h"
 
 /* Whoever needs more at once wants one lock for all of them. */
-enum { NAMES_MAX = 100 };
+enum { NAMES_MAX = RL_LOCK_BATCH_MAX };
 
 #define LOST_AT_RETURN "We no longer owned all of the locks when the callback returned"
 
@@ -223,7 +224,7 @@ static bool acquire(lock_set *set, int64_t wait_ms, bool *held)
 		take_back(&set->std);
 	}
 	status = php_redislock_holder_prepare(&set->holder, &error)
-		? rl_lock_set_acquire(&set->core, set->client, wait_ms, &error) : RL_SYSTEM;
+		? rl_lock_set_acquire(&set->core, set->client, wait_ms, &error) : error.status;
 	if (status == RL_OK) {
 		status = php_redislock_holder_begin(&set->holder, &error);
 	}
@@ -281,7 +282,8 @@ PHP_METHOD(RedisLock_LockSet, renew)
 	}
 	lease_ms = set->core.locks[0].lease_ms;
 	if (is_null || php_redislock_read_ttl(1, ttl, set->client, &lease_ms)) {
-		status = rl_lock_set_renew(&set->core, set->client, lease_ms, &error);
+		status = php_redislock_holder_log_in(&set->holder, &error)
+			? rl_lock_set_renew(&set->core, set->client, lease_ms, &error) : error.status;
 		if (status == RL_OK || status == RL_NO) {
 			RETVAL_BOOL(status == RL_OK);
 		} else {

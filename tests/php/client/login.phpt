@@ -218,8 +218,7 @@ foreach (['exit(3)' => 3, 'str_repeat("x", 1 << 28)' => 255] as $end => $status)
 	$ended = run_php('$dsn = getenv("TEST_ARGUMENT"); $lock = (new RedisLock\Client($dsn, prefix(), login: function () { ' . $end . '; }))->lock("end"); $lock->acquire(); echo "went on";', ['display_errors' => '0', 'log_errors' => '0'], ['TEST_ARGUMENT' => $server->tcpDsn('app')]);
 	same(['output' => '', 'status' => $status], $ended, "$end in the login ends the script");
 }
-throws(ValueError::class, fn () => $client(fn () => 's3cret')->lock('kept', 1.0, renewFor: 60.0), 'a thread cannot ask PHP code', 'renewFor', 'DSN');
 done();
 ?>
 --EXPECT--
-78 checks passed
+77 checks passed
