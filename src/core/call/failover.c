@@ -71,7 +71,8 @@ static bool find_master(rl_call *call)
 	rl_endpoint *master;
 
 	call->send_moment = 0;
-	rl_sentinels_ask(&sentinels, call->client, moment, call->in_passing ? rl_clock_earlier(soon, call->end) : call->end);
+	rl_sentinels_ask(&sentinels, call->client, moment,
+		call->in_passing ? rl_clock_earlier(soon, call->end) : call->end);
 	if (!await_sentinels(call, &sentinels)) {
 		rl_error_set(call->error, RL_CONNECTION, "%s: the call was interrupted", call->client->endpoint->display);
 		rl_call_note_delay(call);
@@ -212,7 +213,7 @@ rl_connection *rl_call_take(rl_call *call, int64_t until, rl_exchange *exchange)
 		return connection;
 	}
 	if (call->in_passing
-			&& rl_outages_has(call->runtime->outages, call->server->address, RL_OUTAGE_UNREACHABLE, call->started)) {
+		&& rl_outages_has(call->runtime->outages, call->server->address, RL_OUTAGE_UNREACHABLE, call->started)) {
 		rl_pool_drop(call->runtime->connections, connection);
 		rl_error_set(call->error, RL_CONNECTION, "%s: could not be reached a moment ago", call->server->display);
 		exchange->outcome = RL_UNSENT;
@@ -229,7 +230,7 @@ rl_connection *rl_call_take(rl_call *call, int64_t until, rl_exchange *exchange)
 	}
 	/* A refusal costs no time, and may concern only this client: its login, its TLS settings, its descriptors. */
 	if (how == RL_WAITED_TIMEOUT
-			|| (how == RL_WAITED_FAILED && rl_call_now(call) - moment - (call->end - end) >= PATIENCE_US)) {
+		|| (how == RL_WAITED_FAILED && rl_call_now(call) - moment - (call->end - end) >= PATIENCE_US)) {
 		rl_outages_begin(call->runtime->outages, call->server->address, RL_OUTAGE_UNREACHABLE,
 			rl_call_now(call) + RL_OUTAGE_US);
 	}

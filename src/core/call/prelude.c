@@ -1,7 +1,10 @@
 #include "rl_prelude.h"
 
 /* The order of the keys in the release scripts. */
-enum { LOCK_KEY, FENCE_KEY };
+enum {
+	LOCK_KEY,
+	FENCE_KEY
+};
 
 static bool runs(const rl_command *command, rl_script_id script)
 {
@@ -13,7 +16,8 @@ static bool frees_any_holder(const rl_call *call, const rl_command *command)
 	return runs(command, RL_SCRIPT_FORCE_RELEASE) || (call->any_owner && runs(command, RL_SCRIPT_RELEASE));
 }
 
-static void choose(rl_prelude *prelude, const rl_call *call, const rl_command *command, bool checks_role, int64_t moment)
+static void choose(rl_prelude *prelude, const rl_call *call, const rl_command *command, bool checks_role,
+	int64_t moment)
 {
 	rl_masters *masters = call->client->masters;
 

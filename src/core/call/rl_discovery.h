@@ -7,7 +7,9 @@
 
 #include "rl_sentinels.h"
 
-enum { RL_DISCOVERY_NODES = 2 };
+enum {
+	RL_DISCOVERY_NODES = 2
+};
 
 typedef struct rl_discovery {
 	const rl_client *client;

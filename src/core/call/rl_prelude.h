@@ -17,13 +17,15 @@ typedef enum rl_prelude_command {
 	RL_PRELUDE_COMMANDS
 } rl_prelude_command;
 
-enum { RL_PRELUDE_HOLDER_SIZE = 1024 };
+enum {
+	RL_PRELUDE_HOLDER_SIZE = 1024
+};
 
 typedef struct rl_prelude {
 	rl_connection *connection;
 	int count;
 	rl_prelude_command commands[RL_PRELUDE_COMMANDS];
-	int64_t fence; /* 0: unknown */
+	int64_t fence;        /* 0: unknown */
 	size_t holder_length; /* 0: unknown */
 	char holder[RL_PRELUDE_HOLDER_SIZE];
 } rl_prelude;

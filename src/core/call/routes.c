@@ -110,7 +110,6 @@ rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redi
 {
 	const char *host = redirection->host[0] == '\0' ? rl_endpoint_tcp_host(answered) : redirection->host;
 	rl_server *source, *target;
-	const rl_server *owner;
 	int known, place;
 
 	rl_masters_become_cluster(masters);
@@ -132,12 +131,13 @@ rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redi
 	}
 	source = rl_masters_entry(masters, answered);
 	target = &masters->servers[place];
-	/* Only the owner of a slot says ASK. */
-	owner = redirection->asks ? source : target;
-	if (owner != NULL) {
-		masters->owners[redirection->slot] = (uint16_t) (owner - masters->servers + 1);
-		rl_masters_revise(masters);
+	if (!redirection->asks) {
+		masters->owners[redirection->slot] = (uint16_t) (place + 1);
+	} else if (source != NULL) {
+		/* Only the owner of a slot says ASK. */
+		masters->owners[redirection->slot] = (uint16_t) (source - masters->servers + 1);
 	}
+	rl_masters_revise(masters);
 	if (source != NULL && !redirection->asks) {
 		source->redirected_slot = redirection->slot + 1;
 	}

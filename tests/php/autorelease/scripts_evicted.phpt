@@ -14,7 +14,8 @@ $redis = $server->connect();
 $proxy = FaultProxy::before($server);
 $client = new RedisLock\Client($proxy->dsn(), prefix(), timeout: 30.0);
 $take = function () use ($client): array {
-	$holders = [$client->semaphore('permit', 2, 600.0), $client->lock('lock', 600.0), $client->locks(['a', 'b'], 600.0)];
+	$holders = [$client->semaphore('permit', 2, 600.0), $client->lock('lock', 600.0)];
+	$holders[] = $client->locks(['a', 'b'], 600.0);
 	array_map(fn (object $holder) => $holder->acquire(), $holders);
 	$holders[] = $reader = $client->lock('reader', 600.0);
 	$reader->acquireRead();
@@ -42,6 +43,5 @@ $client->inspect('a');
 $client->inspect('a');
 same(0, $held(), 'a rejected release is sent again');
 done();
-?>
 --EXPECT--
 2 checks passed

@@ -11,7 +11,8 @@ require __DIR__ . '/../include/cluster.inc';
 // Valkey has them since 9.0.
 $server = RedisServer::start();
 $hasDatabases = $server->connect()->must('CONFIG', 'GET', 'cluster-databases') !== [];
-$cluster = new Cluster(options: ['cluster-node-timeout' => '15000'] + ($hasDatabases ? ['cluster-databases' => '2'] : []));
+$options = $hasDatabases ? ['cluster-databases' => '2'] : [];
+$cluster = new Cluster(options: $options + ['cluster-node-timeout' => '15000']);
 $dsn = $cluster->seededDsn(query: 'db=1&timeout=30');
 foreach ($cluster->nodes as $node) {
 	$name = $cluster->nameOn($node);
@@ -26,6 +27,5 @@ foreach ($cluster->nodes as $node) {
 	same([0, 'OK', 1], [$exists(), $redis->must('SELECT', 1), $exists()], 'the lock is in database 1');
 }
 done();
-?>
 --EXPECT--
 3 checks passed

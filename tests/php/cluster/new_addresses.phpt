@@ -10,7 +10,7 @@ require __DIR__ . '/../include/cluster.inc';
 require __DIR__ . '/../include/fault_proxy.inc';
 
 // Proxies stand for the addresses: one for each node, and one for the name in the DSN.
-$cluster = new Cluster();
+$cluster = new Cluster(options: ['cluster-node-timeout' => '3000']);
 $names = array_map($cluster->nameOn(...), $cluster->nodes);
 $stranger = RedisServer::start();
 $guarded = RedisServer::start(['requirepass' => 'other']);
@@ -76,7 +76,7 @@ $locksEverywhere(new RedisLock\Client($late->tcpDsn(), prefix(), timeout: 30.0),
 $addresses[1]->leadTo($stranger);
 $addresses[1]->hangUp();
 usleep(1_000_000);
-throws(RedisLock\FailureException::class, $first, 'a stranger grants nothing, even while the cluster names its address');
+throws(RedisLock\FailureException::class, $first, 'a stranger grants nothing while the cluster names its address');
 $addresses[1]->leadTo($cluster->nodes[1]);
 
 $redis = $cluster->nodes[1]->connect();
@@ -93,6 +93,5 @@ check($waiter->hear() > 0, 'a waiter follows too');
 $bySocket = new RedisLock\Client($cluster->nodes[0]->dsn(), prefix(), timeout: 30.0);
 $locksEverywhere($bySocket, 'a socket file leads on to TCP');
 done();
-?>
 --EXPECT--
 12 checks passed

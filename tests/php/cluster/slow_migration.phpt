@@ -13,7 +13,7 @@ $cluster = new Cluster(options: ['cluster-node-timeout' => '15000']);
 $client = $cluster->client(timeout: 10.0);
 $key = lock_key('{batch}');
 $wait = <<<'PHP'
-	$client = new RedisLock\Client($argument[0], prefix(), timeout: 0.25);
+	$client = new RedisLock\Client($argument[0], prefix(), timeout: 0.5);
 	tell(match ($argument[1]) {
 		'lock' => $client->lock('{batch}chosen')->acquire(60.0),
 		'reader' => $client->lock('{batch}shared')->acquireRead(60.0),
@@ -45,13 +45,12 @@ foreach (['before', 'after'] as $phase) {
 			same([], $node->connect()->must('KEYS', lock_key('{batch}*[^e]')), 'only fences are left');
 		}
 		// More than the waiters' two timeouts.
-		usleep(700_000);
+		usleep(1_100_000);
 	};
 	$cluster->moveSlot($key, ...[$phase => $meanwhile]);
 	same([true, true, true, true], array_map(fn (Worker $waiter) => $waiter->hear(), $waiters), 'waiters get through');
 	array_map(fn (Worker $waiter) => $waiter->end(), $waiters);
 }
 done();
-?>
 --EXPECT--
 18 checks passed

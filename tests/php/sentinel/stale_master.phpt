@@ -22,7 +22,7 @@ $dsn = $sentinel->tcpDsn('app:pw', '/?sentinel=m');
 // Longer than the test may take: nothing here may wait for a timeout.
 $client = new RedisLock\Client($dsn, prefix(), timeout: 3600.0);
 $holder = fn (RedisServer $server, string $lock) => $server->connect()->must('GET', lock_key($lock));
-$locksOn = fn (RedisServer $server): bool => $client->lock('job')->synchronized(fn () => $holder($server, 'job') !== null);
+$locksOn = fn (RedisServer $server) => $client->lock('job')->synchronized(fn () => $holder($server, 'job') !== null);
 // The sentinels' answer is good for a second.
 $outlastAnswer = fn () => usleep(1_000_000);
 
@@ -41,7 +41,8 @@ $again = $direct->lock('taken again', 600.0);
 $again->acquire(token: 'worker');
 $handedOver = $direct->lock('handed over', 600.0);
 $handedOver->acquire();
-$freed = [$client->release('by token', 'worker'), $client->forceRelease('forced'), $client->release('taken again', 'worker')];
+$freed = [$client->release('by token', 'worker'), $client->forceRelease('forced')];
+$freed[] = $client->release('taken again', 'worker');
 same([true, true, true], $freed, 'released on the old master');
 $name($new);
 same(true, $client->release('handed over', $handedOver->detach()), 'a token from the new master counts at once');
@@ -72,6 +73,5 @@ $far->onReply('*', 'delay', times: 0, ms: 500);
 $slow = new RedisLock\Client("redis://127.0.0.1:$far->port?sentinel=m&timeout=30", prefix());
 check($slow->lock('job')->acquire() > 0, 'a sentinel has the whole timeout');
 done();
-?>
 --EXPECT--
 11 checks passed
