@@ -52,9 +52,10 @@ static bool await_sentinels(rl_call *call, rl_sentinels *sentinels)
 			continue;
 		}
 		if (rl_call_interrupt(call) || call->process != process) {
-			/* In a forked child the pool closes the parent's connections. */
 			if (call->process == process) {
 				rl_sentinels_end(sentinels, true);
+			} else {
+				rl_pool_enter_process(call->runtime->connections);
 			}
 			return false;
 		}
@@ -140,6 +141,8 @@ static rl_waited wait_and_discover(rl_call *call, rl_connection *connection, con
 	}
 	if (how != RL_WAITED_FORKED) {
 		rl_discovery_end(&discovery);
+	} else {
+		rl_pool_enter_process(call->runtime->connections);
 	}
 	return how;
 }
