@@ -28,7 +28,7 @@ final class Dsn
 		[$scheme, $rest] = explode('://', $dsn, 2);
 		[$rest, $query] = explode('?', $rest, 2) + [1 => ''];
 		$options = $seeds = [];
-		foreach ($query === '' ? [] : explode('&', $query) as $option) {
+		foreach (array_filter(explode('&', $query)) as $option) {
 			[$name, $value] = explode('=', $option, 2);
 			if ($name === 'seed') {
 				$seeds[] = rawurldecode($value);

@@ -13,6 +13,7 @@ require __DIR__ . '/tls.inc';
 require __DIR__ . '/../include/cluster.inc';
 require __DIR__ . '/../include/sentinel.inc';
 require __DIR__ . '/../include/uses.inc';
+require __DIR__ . '/../tool/tool.inc';
 
 $ca = new Authority();
 $options = tls_options($ca->issue('IP:127.0.0.1'), $ca) + ['tls-replication' => 'yes'];
@@ -35,17 +36,20 @@ $byName = tls_dsn($cluster->nodes[0], ['cafile' => $ca->file], host: 'localhost'
 $take = fn (string $dsn, int $node) => (new RedisLock\Client($dsn, prefix()))->lock($cluster->nameOn($cluster->nodes[$node], 1))->acquire();
 check($take("$byName&timeout=30", 1) > 0, 'a certificate for the announced address');
 check($take("$byName&timeout=30", 0) > 0, 'a certificate for the name in the DSN');
+same(0, tool(['ls', "--servers=$byName&timeout=30"])['status'], 'the tool accepts both too');
 throws(RedisLock\FailureException::class, fn () => $take("$byName&peer_name=localhost", 1), 'peer_name allows no other');
 $certify($cluster->nodes[2], $ca->issue('IP:127.0.0.2'));
 throws(RedisLock\FailureException::class, fn () => $take($byName, 2), 'a certificate for another address');
 unset($cluster, $take);
 
-$watched = new Watched($options, $options);
+$watched = new Watched($options, tls_options($ca->issue('DNS:localhost,IP:127.0.0.1'), $ca) + $options);
 check_uses($secure($watched->dsn()), 'job', fn () => $watched->master()->connect());
+$byName = tls_dsn($watched->sentinels[0], ['cafile' => $ca->file, 'sentinel' => Watched::NAME], host: 'localhost');
+same(0, tool(['ls', "--servers=$byName&timeout=30&"])['status'], 'the tool reaches a master that is announced by address');
 $watched->failOver();
 $watched->settle();
 check((new RedisLock\Client($secure($watched->dsn()), prefix()))->lock('job')->acquire() > 0, 'the master was replaced');
 done();
 ?>
 --EXPECT--
-78 checks passed
+80 checks passed
