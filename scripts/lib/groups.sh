@@ -26,6 +26,7 @@ define_group polyfill     full    foreground run_polyfill     "PHPT on the polyf
 define_group valgrind     full    foreground run_valgrind     "valgrind and the thread sanitizer"
 define_group fuzz         full    foreground run_fuzzers      "fuzzing"
 define_group integrations full    foreground run_integrations "Composer packages"
+define_group releases     full    foreground run_releases     "compatibility with earlier releases"
 define_group install      full    foreground run_install      "installation, and other platforms"
 define_group demo         full    foreground run_demos        "demo and torture test"
 define_group bench        full    foreground run_benchmarks   "benchmarks run to their end"

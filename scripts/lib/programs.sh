@@ -106,6 +106,11 @@ name_integrations() {
 	program "integrations/polyfill" "$root/integrations/polyfill/test"
 }
 
+run_releases() {
+	program "compatibility: public surface" "$root/tests/system/compatibility/surface"
+	program "compatibility: mixed fleet and stored data" "$root/tests/system/compatibility/fleet"
+}
+
 # The demo, and with --faults the torture test. Leases and faults take their time, so the workers leave the processors idle.
 run_demos() { at_once 4 name_demos; }
 
@@ -131,6 +136,7 @@ run_install() { at_once $(($(nproc) + 1)) name_installs; }
 name_installs() {
 	# Only with TEST_LONG the older one too: on it the machine itself shows every day that its lines are right.
 	program "package: docs/install.md in a fresh Debian" "$root/tests/system/package/fresh-root" ${TEST_LONG:+bookworm} trixie
+	program "package: deployed without the checkout" "$root/tests/system/package/deploy"
 	program "package: PECL" "$root/tests/system/package/pecl"
 	program "platform: Windows" "$root/tests/system/platform/windows"
 	program "platform: without Linux" "$root/tests/system/platform/without-linux"
