@@ -180,7 +180,7 @@ root_packages="gcc make autoconf pkg-config libhiredis-dev libssl-dev openssl li
 # The three things that scripts/matrix keeps in the cache. Each sets $cached.
 cached_debian_13() {
 	local packages="php-dev php-cli php-fpm php-sqlite3 redis-server valkey-server $root_packages
-		composer unzip php-curl php-mbstring php-pgsql php-xml postgresql php-mysql mariadb-server"
+		composer unzip php-curl php-mbstring php-pgsql php-xml postgresql php-mysql mariadb-server php-zip"
 	cached debian-13 "$packages" make_root trixie "$packages" ''
 }
 

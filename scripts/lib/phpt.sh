@@ -52,6 +52,7 @@ run_phpt() {
 	mkdir -p "$copy/tests"
 	cp -R "$root/bin" "$root/tool" "$root/man" "$copy"
 	cp -R "$root/tests/php" "$copy/tests"
+	mkdir "$copy/src" && cp -R "$root/src/lua" "$copy/src"
 	[ "$variant" != polyfill ] || use_polyfill "$copy"
 	mapfile -t options < <(php_options "$so")
 	mapfile -t -O ${#options[@]} options < <(variant_options "$variant")
