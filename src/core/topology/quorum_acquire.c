@@ -158,7 +158,8 @@ static bool is_explained(rl_round *round)
 		attempt->failing = true;
 		round->until = rl_clock_earlier(until, round->until);
 	}
-	return false;
+	/* Missing that moment is no timeout: the node must not be reported and backed off as if it had failed. */
+	return !contention && rl_runtime_now(round->call->runtime) >= round->until;
 }
 
 /*

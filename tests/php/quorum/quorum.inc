@@ -251,7 +251,9 @@ function quorum_error(array $addresses, callable $call, string $what, ?array $cl
 	sort($named);
 	sort($addresses);
 	same($addresses, $named, "$what: these nodes are named");
-	$others = array_filter($thrown->errors, fn (mixed $error) => !$error instanceof RedisLock\FailureException || $error->getMessage() === ''
+	// A late node has no error of its own yet. Most of the expected ones must have had their say.
+	$answered = array_filter($thrown->errors, fn (mixed $error) => !str_contains(show($error), 'had not answered yet'));
+	$others = array_filter(2 * count($answered) > count($addresses) ? $answered : $thrown->errors, fn (mixed $error) => !$error instanceof RedisLock\FailureException || $error->getMessage() === ''
 		|| ($classes !== null && !in_array(get_class($error), $classes, true)));
 	same([], array_map(show(...), $others), "$what: each with what was wrong with it");
 	return $thrown;

@@ -84,7 +84,8 @@ $took = seconds(function () use ($quorum, $client, &$thrown): void {
 between(0.0, SLACK, $took, 'different reasons: at once');
 $errors = array_map(fn (int $i) => $thrown->errors[$quorum->address($i)] ?? null, [0, 1, 2, 3]);
 same(RedisLock\ConnectionException::class, get_class($errors[0]), 'killed: it cannot be reached');
-check($errors[1] instanceof RedisLock\ConnectionException || $errors[1] instanceof RedisLock\UncertainException, 'stopped: no answer', seen: $errors[1]);
+check(($errors[1] instanceof RedisLock\ConnectionException || $errors[1] instanceof RedisLock\UncertainException)
+	&& str_contains($errors[1]->getMessage(), 'had not answered yet'), 'stopped: no answer, and no timeout yet', seen: $errors[1]);
 same([RedisLock\ServerException::class, 'NOPERM'], [get_class($errors[2]), $errors[2]->redisCode ?? ''], 'without the right: the server says so');
 same([RedisLock\ServerException::class, 'WRONGPASS'], [get_class($errors[3]), $errors[3]->redisCode ?? ''], 'with a wrong password: the server says so');
 check(!preg_match('/' . PASSWORD . '|wrong-password/', $thrown . print_r($thrown, true) . implode("\n", $errors)), 'no password is shown');
