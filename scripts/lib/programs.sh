@@ -101,7 +101,7 @@ name_integrations() {
 		program "integrations/laravel, Laravel $version" "$root/integrations/laravel/test" "$version"
 	done
 	program "integrations/symfony" "$root/integrations/symfony/test"
-	program "integrations/symfony on the polyfill" "$root/integrations/symfony/test" --polyfill --filter 'LockStoreTest|FencingLockTest|testAKilledWorker'
+	program "integrations/symfony on the polyfill" "$root/integrations/symfony/test" --polyfill --filter 'LockStoreTest|FencingLockTest|testAKilledWorker|Parity|LostLockTest'
 	program "integrations/pdo" "$root/integrations/pdo/test"
 	program "integrations/polyfill" "$root/integrations/polyfill/test"
 }
