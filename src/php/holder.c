@@ -42,10 +42,16 @@ static void abandon(php_redislock_holder *holder)
 
 bool php_redislock_holder_prepare(const php_redislock_holder *holder, rl_error *error)
 {
+	if (holder->keep_us == 0) {
+		return true;
+	}
+	for (int i = 0; i < holder->count; i++) {
+		holder->locks[i].self_renewing = true;
+	}
 	if (!log_in(holder, 0, error)) {
 		return false;
 	}
-	if (holder->keep_us == 0 || rl_keeper_start(holder->client->runtime)) {
+	if (rl_keeper_start(holder->client->runtime)) {
 		return true;
 	}
 	rl_error_set(error, RL_SYSTEM, "the system gives no thread that could renew the lease (renewFor)");

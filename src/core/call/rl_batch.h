@@ -10,7 +10,7 @@
 typedef struct rl_batch rl_batch;
 
 typedef enum rl_batch_state {
-	RL_BATCH_PENDING,
+	RL_BATCH_PENDING, /* on a quorum some requests may be answered already, which is final */
 	RL_BATCH_DECIDED, /* the requests have their outcomes, but slower nodes of a quorum are still at work */
 	RL_BATCH_DONE
 } rl_batch_state;

@@ -206,6 +206,19 @@ static void begin_batch(rl_renewer *renewer, master_queue *queue, int64_t moment
 	}
 }
 
+/* On a quorum, a lease that needs the vote of a silent node must not hold back those that have their majority. */
+static void extend_confirmed(const master_queue *queue)
+{
+	for (int i = 0; i < queue->count; i++) {
+		const rl_request *request = queue->requests[i];
+		rl_scheduled *lease = request->subject;
+
+		if (request->outcome == RL_REQUEST_YES) {
+			rl_kept_extend(&lease->kept, rl_lease_end(request->sent_at, request->value));
+		}
+	}
+}
+
 static void step_queue(rl_renewer *renewer, master_queue *queue, int64_t moment)
 {
 	rl_batch_state state;
@@ -218,7 +231,9 @@ static void step_queue(rl_renewer *renewer, master_queue *queue, int64_t moment)
 		return;
 	}
 	state = queue->batch == NULL ? RL_BATCH_DONE : rl_batch_step(queue->batch);
-	if (state != RL_BATCH_PENDING && queue->undecided) {
+	if (state == RL_BATCH_PENDING) {
+		extend_confirmed(queue);
+	} else if (queue->undecided) {
 		apply_outcomes(renewer, queue, moment);
 	}
 	if (state == RL_BATCH_DONE) {

@@ -30,6 +30,7 @@ typedef struct rl_account {
 typedef struct rl_lock {
 	rl_keys keys;
 	int64_t lease_ms;
+	bool self_renewing;               /* it will be renewed in the background, so it may be held for long */
 	/* The ownership: NULL when there is none. It is kept beyond the end of the lease, until Redis was asked. */
 	char *token;
 	size_t token_length;

@@ -8,6 +8,8 @@
 #include <string.h>
 
 enum {
+	/* How long a self-renewing lock waits for a new connection that its majority does not need. */
+	REACH_US = 100 * RL_US_PER_MS,
 	/* How long an attempt that cannot succeed any more waits for nodes that may just be about to answer, if at all. */
 	FAILING_US = 20 * RL_US_PER_MS
 };
@@ -268,6 +270,10 @@ static rl_status run(rl_lock *lock, rl_call *call, attempt *attempt)
 	round.until = rl_clock_earlier(until, call->end);
 	attempt->proposal = runtime->wall(runtime->context);
 	status = rl_round_run(&round);
+	if (status == RL_OK && lock->self_renewing && !attempt->attach && is_acquired(&round)) {
+		/* A node that is left out now never gets the lock, and then one failure among the others would end it. */
+		status = rl_round_reach_all(&round, rl_clock_earlier(REACH_US, attempt->lease_ms * RL_US_PER_MS / 10));
+	}
 	if (attempt->raising) {
 		rl_stats_count_wire(runtime->stats, RL_COUNT_RAISES);
 	}

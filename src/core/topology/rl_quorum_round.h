@@ -73,6 +73,12 @@ void rl_round_init(rl_round *round, rl_call *call);
 /* Asks, and waits until it is decided, or round->until. RL_OK, or RL_INTERRUPTED. */
 rl_status rl_round_run(rl_round *round);
 
+/*
+ * After a decision: waits for connections that are still being set up, until they are patience_us old, and sends them the
+ * command too. Their answers are not awaited. RL_OK, or RL_INTERRUPTED.
+ */
+rl_status rl_round_reach_all(rl_round *round, int64_t patience_us);
+
 /* Sends one more command to a node that has answered. */
 void rl_round_ask(rl_round *round, int i, rl_question question);
 

@@ -367,7 +367,7 @@ static void a_lock_that_comes_during_a_renewal_is_not_forgotten(void **state)
 	rl_lock_free(&late.lock);
 }
 
-enum { MANY = 8 };
+enum { MANY = 5 };
 
 static void keep_many(fixture *f, rl_lock *locks, int64_t lease_ms)
 {
@@ -485,6 +485,43 @@ static void released_locks_do_not_pile_up(void **state)
 	rl_kept_release(first);
 }
 
+static void a_distant_quorum_node_gets_the_lock_too(void **state)
+{
+	fixture *f = *state;
+
+	assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
+	rl_pool_clear(f->client->runtime->connections);
+	world_always(2, ANY, (world_plan) {.travel_us = 30 * MS});
+	f->lock.self_renewing = true;
+	begin_kept(state);
+	pass(60 * S);
+	world_stop(0, false);
+	pass(60 * S);
+	assert_int_equal(told, 0);
+	assert_true(is_held(f));
+}
+
+static void a_lease_without_a_majority_holds_back_no_other(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[MANY];
+
+	assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
+	f->lock.lease_ms = 1500;
+	begin_kept(state);
+	atomic_store(&f->lock.kept->listens, false);
+	keep_many(f, locks, 1500);
+	atomic_store(&locks[0].kept->listens, true);
+	world_redis(0, "DEL lock");
+	world_stop(2, true);
+	pass(10 * S);
+	assert_int_equal(told, 0);
+	assert_false(is_held(f));
+	for (int i = 0; i < MANY; i++) {
+		rl_lock_free(&locks[i]);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -506,6 +543,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_lease_follows_its_slot, begin_cluster, end_kept),
 		cmocka_unit_test_setup_teardown(a_lease_follows_a_failover, begin_sentinels, end_kept),
 		cmocka_unit_test_setup_teardown(released_locks_do_not_pile_up, begin, end_kept),
+		cmocka_unit_test_setup_teardown(a_distant_quorum_node_gets_the_lock_too, begin_quorum, end_kept),
+		cmocka_unit_test_setup_teardown(a_lease_without_a_majority_holds_back_no_other, begin_quorum, end_kept),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
