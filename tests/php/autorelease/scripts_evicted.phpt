@@ -42,6 +42,23 @@ $locks = null;
 $client->inspect('a');
 $client->inspect('a');
 same(0, $held(), 'a rejected release is sent again');
+
+$nodes = [RedisServer::start(), RedisServer::start(), RedisServer::start()];
+$proxies = array_map(FaultProxy::before(...), $nodes);
+$quorum = new RedisLock\Client(array_map(fn (FaultProxy $proxy) => $proxy->dsn(), $proxies), prefix(), timeout: 30.0);
+$quorum->initializeQuorum();
+$copies = fn () => array_map(fn (RedisServer $node) => $node->connect()->must('EXISTS', lock_key('job')), $nodes);
+$quorum->lock('job', 60.0)->acquire();
+$lock = $quorum->lock('job', 60.0);
+// The third node still owes its answer to the acquire when the release is written.
+wait_until(fn () => $copies() === [0, 0, 0], 'the first release has arrived');
+$proxies[2]->onReply('*', 'hold');
+check($lock->acquire() > 0, 'two nodes are a majority');
+wait_until(fn () => $copies() === [1, 1, 1], 'all nodes have the lock');
+array_map(fn (RedisServer $node) => $node->connect()->must('SCRIPT', 'FLUSH'), $nodes);
+$lock = null;
+$proxies[2]->release();
+wait_until(fn () => $copies() === [0, 0, 0], 'every node of a quorum has released it');
 done();
 --EXPECT--
-2 checks passed
+3 checks passed
