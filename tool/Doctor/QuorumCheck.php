@@ -28,6 +28,12 @@ final class QuorumCheck implements Check
 				'add or remove a node',
 			);
 		}
+		yield Finding::hint(
+			'rolling-restart',
+			null,
+			'a restarted node does not get back the locks it forgot, so a rolling restart can end a lock that is being renewed',
+			'before each further restart, let the jobs finish that began before the last node returned to service: docs/quorum.md',
+		);
 		$inService = 0;
 		foreach ($patient->admins as $node) {
 			$seen = QuorumNode::look($node, $patient->keys);

@@ -96,7 +96,8 @@ $other->connect()->must('DEL', lock_key('leftover'));
 $fourth = RedisServer::start([], tcp: true);
 $environment = ['REDISLOCK_SERVERS' => implode(',', [$server->tcpDsn(), $other->tcpDsn(), $third->tcpDsn(), $fourth->tcpDsn()])];
 same(0, tool(['quorum-init', '--yes'], $environment)['status'], 'four new ones');
-found(doctor([], $environment), 'even-quorum', 'hint', 'four nodes');
+found($said = doctor([], $environment), 'even-quorum', 'hint', 'four nodes');
+found($said, 'rolling-restart', 'hint', 'any quorum', 'docs/quorum.md');
 done();
 --EXPECT--
-93 checks passed
+96 checks passed
