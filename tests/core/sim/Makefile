@@ -10,6 +10,8 @@ CPPFLAGS = $(patsubst %,-I%,$(wildcard $(SRC)/core/*/)) -I. -MMD -MP $(shell pkg
 LDLIBS = $(shell pkg-config --libs hiredis lua5.1) -lpthread -lm
 
 include world.mk
+# See renewal.c.
+wrapped += rl_thread_start rl_thread_rest rl_thread_leave_work rl_thread_resume_work
 LDFLAGS = $(wrapped:%=-Wl,--wrap=%) $(EXTRA_LDFLAGS)
 
 core := $(patsubst $(SRC)/core/%.c,$(OUT)/core/%.o,$(wildcard $(SRC)/core/*/*.c))

@@ -11,10 +11,16 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { JOBS_MOST = 64, KINDS = 4, ALL = KINDS };
+enum { JOBS_MOST = 64, KINDS = 5, ALL = KINDS };
 
 static const char *const kinds[] = {
-	[KIND_SINGLE] = "single", [KIND_QUORUM] = "quorum", [KIND_CLUSTER] = "cluster", [KIND_PERMITS] = "permits"
+	[KIND_SINGLE] = "single", [KIND_QUORUM] = "quorum", [KIND_CLUSTER] = "cluster", [KIND_PERMITS] = "permits",
+	[KIND_RENEWAL] = "renewal"
+};
+
+/* Percent of all schedules. Those of the renewal thread are long, and differ less from each other. */
+static const int shares[] = {
+	[KIND_SINGLE] = 32, [KIND_QUORUM] = 22, [KIND_CLUSTER] = 20, [KIND_PERMITS] = 25, [KIND_RENEWAL] = 1
 };
 
 typedef struct options {
@@ -228,6 +234,7 @@ int main(int count, char **arguments)
 {
 	options options = {.schedules = 1000000, .seed = 1, .kind = ALL, .jobs = 2};
 	bool held = true;
+	long total;
 
 	for (int i = 1; i < count; i++) {
 		if (!read_option(&options, arguments[i])) {
@@ -243,11 +250,10 @@ int main(int count, char **arguments)
 	if (jobs == MAP_FAILED) {
 		return 2;
 	}
-	if (options.kind == ALL) {
-		options.schedules = (options.schedules + KINDS - 1) / KINDS;
-	}
+	total = options.schedules;
 	for (int i = 0; i < KINDS && (held || options.go_on); i++) {
 		if (options.kind == ALL || options.kind == i) {
+			options.schedules = options.kind == ALL ? (total * shares[i] + 99) / 100 : total;
 			held = run_kind(&options, (profile_kind) i) && held;
 		}
 	}

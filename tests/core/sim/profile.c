@@ -150,11 +150,38 @@ static void draw_clients(profile *p)
 	p->initialize = sim_chance(4);
 }
 
+/* No random faults, and leases of at least ten timeouts: only then is a lost lease the client's fault. */
+static void draw_renewal(profile *p)
+{
+	p->quorum = sim_chance(10);
+	p->cluster = !p->quorum;
+	draw_size(p);
+	draw_times(p);
+	p->clients = 3;
+	p->timeout_us = p->connect_timeout_us = sim_chance(50) ? 400 * SIM_MS : SIM_S;
+	p->most_lease_ms = p->lease_ms[0] = sim_between(10, 15) * p->timeout_us / SIM_MS;
+	p->overloaded = false;
+	p->fault_every = 1;
+	p->retention_ms = 86400000;
+	p->most_connections = SIM_CLIENTS * 64;
+	if (p->cluster) {
+		p->sharded = p->sentinels == 0 && sim_chance(80);
+		p->changes = p->sentinels == 0 && !p->sharded ? CHANGES_GENTLE : CHANGES_NONE;
+		p->change_every = 3 * SIM_S;
+		p->node_timeout_us = sim_spread(200 * SIM_MS, 15 * SIM_S);
+		p->replicas = p->nodes > p->masters + p->sentinels && sim_chance(50);
+	}
+}
+
 void profile_draw(profile_kind kind)
 {
 	profile *p = &sim_profile;
 
 	memset(p, 0, sizeof(*p));
+	if (kind == KIND_RENEWAL) {
+		draw_renewal(p);
+		return;
+	}
 	p->quorum = kind == KIND_QUORUM;
 	p->cluster = kind == KIND_CLUSTER;
 	p->permits = kind == KIND_PERMITS;

@@ -33,7 +33,8 @@ typedef enum profile_kind {
 	KIND_SINGLE,
 	KIND_QUORUM,
 	KIND_CLUSTER,           /* or a master behind sentinels */
-	KIND_PERMITS            /* one node, and a lock that is shared, or a semaphore */
+	KIND_PERMITS,           /* one node, and a lock that is shared, or a semaphore */
+	KIND_RENEWAL            /* the real renewal thread, and one planned incident: see renewal.h */
 } profile_kind;
 
 /* How the server that has the lock changes, beside crashes. */

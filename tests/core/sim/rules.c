@@ -126,7 +126,7 @@ static void check_lease(const process *process)
 }
 
 /*
- * To release and renew, all processes with one token are one owner (docs/reference.md, acquire). So none of them can
+ * To release and renew, all processes with one token are one owner (docs/api.md, acquire). So none of them can
  * rely on the lock against the others. detach() ends that.
  */
 void rules_granted(store_text token, process *to)

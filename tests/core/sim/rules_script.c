@@ -213,6 +213,7 @@ static void check_change(node *node, const wire *wire, rl_script_id id, const st
 
 	switch (id) {
 		case RL_SCRIPT_RENEW:
+		case RL_SCRIPT_PERMIT_RENEW:
 			if (!same && !is_unchanged(key)) {
 				break_rule(node, wire, id, "changed a lock that is another token's");
 			} else if (same && (key == NULL || !store_same(text_of(key), text_of(&before))

@@ -7,6 +7,7 @@
 #include "process.h"
 #include "profile.h"
 #include "program.h"
+#include "renewal.h"
 #include "rules.h"
 #include "script.h"
 
@@ -63,6 +64,10 @@ static void begin(uint64_t seed, profile_kind kind, bool trace)
 	if (sim_profile.quorum && !sim_profile.initialize) {
 		put_into_service();
 	}
+	if (kind == KIND_RENEWAL) {
+		renewal_begin();
+		return;
+	}
 	for (int i = 0; i < sim_profile.clients; i++) {
 		process_start(i, sim_profile.permits ? permits_work : i == keeping_actor() ? keeping_work : program_work);
 	}
@@ -113,7 +118,7 @@ const char *schedule_run(uint64_t seed, profile_kind kind, bool trace)
 		if (!process_all_finished()) {
 			continue;
 		}
-		if (looking) {
+		if (looking || kind == KIND_RENEWAL) {
 			break;
 		}
 		looking = true;

@@ -1,0 +1,21 @@
+/* The one failure of a schedule of renewal.c, and what it excuses. */
+#ifndef INCIDENT_H
+#define INCIDENT_H
+
+#include "process.h"
+
+/* Draws what happens, to which server, and when. */
+void incident_plan(void);
+
+/* A program that makes it happen. */
+void incident_run(process *process);
+
+int64_t incident_start(void);
+
+/* Whether the master of this key may be unable to renew a lease because of the incident. */
+bool incident_affects(store_text key);
+
+/* Every call that begins after this moment must succeed. */
+int64_t incident_recovered_at(void);
+
+#endif
