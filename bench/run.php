@@ -7,11 +7,20 @@ require __DIR__ . '/../tests/php/include/cluster.inc';
 require __DIR__ . '/../tests/php/quorum/quorum.inc';
 require __DIR__ . '/../tests/php/tls/tls.inc';
 require __DIR__ . '/chart.php';
+require __DIR__ . '/batches.php';
 
 /** What people write => who does it, by the names of worker.php, the others first => what the tables call them. */
 const SAME_LINES = [
-	'Laravel: Cache::lock()->get()' => ['Laravel' => "Laravel's own driver", 'Laravel with redislock' => 'redislock'],
-	'Symfony Messenger: a message under a lock' => ['Messenger' => 'symfony/lock', 'Messenger with redislock' => 'redislock'],
+	'Laravel: Cache::lock()->get()' => [
+		'Laravel' => "Laravel's own driver",
+		'Laravel with redislock' => 'redislock',
+		'Laravel, unconfirmed' => 'redislock, confirm_release off',
+	],
+	'Symfony Messenger: a message under a lock' => [
+		'Messenger' => 'symfony/lock',
+		'Messenger with redislock' => 'redislock',
+		'Messenger, unconfirmed' => 'redislock, confirm_release off',
+	],
 	'PHP: acquire and release' => [
 		'phpredis by hand' => 'phpredis, without a fence',
 		'redislock' => 'redislock',
@@ -19,6 +28,7 @@ const SAME_LINES = [
 	],
 ];
 
+const PAGE = __DIR__ . '/../docs/performance.md';
 const CHART = __DIR__ . '/../docs/images/network.svg';
 
 /** @param non-empty-list<int|float> $values */
@@ -34,11 +44,11 @@ function us(float $seconds): string
 }
 
 /** @param list<list<string>> $rows the first has the titles */
-function table(string $title, array $rows): void
+function table(array $rows): void
 {
 	$widths = array_map(static fn (int $column) => max(array_map(mb_strlen(...), array_column($rows, $column))), array_keys($rows[0]));
 	array_splice($rows, 1, 0, [array_map(static fn (int $width) => str_repeat('-', $width), $widths)]);
-	echo "\n## $title\n\n";
+	echo "\n";
 	$pad = static fn (string $cell, int $width) => $cell . str_repeat(' ', $width - mb_strlen($cell));
 	foreach ($rows as $row) {
 		echo '| ', implode(' | ', array_map($pad, $row, $widths)), " |\n";
@@ -132,14 +142,14 @@ function far_away(array $addresses, float $ms, ?Worker &$network): array
 	$ports = $network->hear();
 	$connection = new RespConnection("tcp://127.0.0.1:$ports[0]");
 	$half = $ms * 5e5;
-	$network->tell((int) $half);
+	$network->ask((int) $half);
 	$pings = array_map(static function () use ($connection): int {
 		$begin = hrtime(true);
 		$connection->must('PING');
 		return hrtime(true) - $begin;
 	}, range(1, 300));
 	// What the network takes by itself is part of it. The fast ones tell how much that is, whatever else this machine does.
-	$network->tell(max(0, (int) (2 * $half - percentile($pings, 10) / 2)));
+	$network->ask(max(0, (int) (2 * $half - percentile($pings, 10) / 2)));
 	return $ports;
 }
 
@@ -155,8 +165,8 @@ function measure_network(): void
 	$lines = OPTIONS['peers'] ? SAME_LINES : ['PHP: acquire and release' => ['redislock' => 'redislock']];
 	$libraries = array_keys(array_merge(...array_values($lines)));
 	$lines['A new TLS connection'] = ['whole' => 'a whole handshake', 'resumed' => 'redislock, which resumes a session'];
-	$rows = [['what you write', 'with', 'same machine', '0.2 ms away', '1 ms away', '5 ms away']];
-	foreach ([0, 0.2, 1, 5] as $ms) {
+	$rows = [['what you write', 'with', 'same machine', '1 ms away', '5 ms away']];
+	foreach ([0, 1, 5] as $ms) {
 		$ports = array_column($servers, 'port');
 		if ($ms > 0) {
 			$ports = far_away(array_map(static fn (int $port) => "tcp://127.0.0.1:$port", $ports), $ms, $network);
@@ -167,7 +177,7 @@ function measure_network(): void
 			'open' => worker('redislock', ["rediss://127.0.0.1:$ports[1]$options"]),
 			'whole' => worker('redislock, new connection', ["rediss://127.0.0.1:$ports[1]$options", $servers[0]->dsn()]),
 			'resumed' => worker('redislock, new connection', ["rediss://127.0.0.1:$ports[2]$options", $servers[0]->dsn()]),
-		], min($cycles, 20), $servers);
+		], min($cycles, 10), $servers);
 		foreach (['whole', 'resumed'] as $kind) {
 			// Without the lock, which costs the same on an open connection.
 			$seconds[$kind] = array_map(static fn (float $all, float $lock) => $all - $lock, $tls[$kind], $tls['open']);
@@ -187,22 +197,25 @@ function measure_network(): void
 			file_put_contents(CHART, chart('How long one lock takes if Redis is 1 ms away', $bars));
 		}
 	}
-	table('On a network', $rows);
+	table($rows);
 }
 
 function measure_cycle(): void
 {
 	$server = RedisServer::start(tcp: true);
-	$libraries = [...OPTIONS['ours'], 'redislock, not counting', ...(OPTIONS['peers'] ? ['phpredis by hand, with a fence'] : [])];
+	$builds = isset(OPTIONS['against']) ? ['redislock', 'redislock, the other build'] : ['redislock'];
+	$libraries = [...$builds, 'redislock, not counting', ...(OPTIONS['peers'] ? ['phpredis by hand, with a fence'] : [])];
 	$tcp = race(workers($libraries, [$server->tcpDsn()]), 1000, [$server]);
 	$unix = race(workers($libraries, [$server->dsn()]), 1000, [$server]);
-	$rows = [['acquire and release', 'TCP', 'redislock against it', 'unix socket', 'redislock against it', 'instructions of the client']];
+	$rows = [['acquire and release', 'TCP', 'redislock ÷ this', 'unix socket', 'redislock ÷ this', 'client instructions', 'redislock ÷ this']];
 	foreach ($libraries as $library) {
-		$count = number_format(instructions($library, $server->dsn()));
-		$rows[] = [$library, us(percentile($tcp[$library])), ratio($tcp['redislock'], $tcp[$library]),
-			us(percentile($unix[$library])), ratio($unix['redislock'], $unix[$library]), $count];
+		$counts[$library] = instructions($library, $server->dsn());
+		$name = strtr($library, ['the other build' => (string) getenv('BENCH_AGAINST'), 'not counting' => 'metrics off']);
+		$rows[] = [$name, us(percentile($tcp[$library])), ratio($tcp['redislock'], $tcp[$library]),
+			us(percentile($unix[$library])), ratio($unix['redislock'], $unix[$library]),
+			number_format($counts[$library]), sprintf('%.3f ×', $counts['redislock'] / $counts[$library])];
 	}
-	table('A free lock on the same machine', $rows);
+	table($rows);
 
 	$redis = $server->connect();
 	$before = (int) $redis->info('memory')['used_memory'];
@@ -216,7 +229,7 @@ function measure_cycle(): void
 function measure_waiting(): void
 {
 	$server = RedisServer::start(['maxclients' => '2000']);
-	$rows = [['who waits', 'hand-over, median', 'hand-over, 99 %', 'served in a second, 10 waiting', '200 waiting']];
+	$rows = [['who waits', 'hand-over, median', 'longest', 'served in a second, 10 waiting', '200 waiting']];
 	foreach ([...OPTIONS['ours'], ...(OPTIONS['peers'] ? ['Laravel, waiting', 'Symfony'] : [])] as $library) {
 		$workers = [];
 		// @return how long it took from the release to the last of them
@@ -233,14 +246,14 @@ function measure_waiting(): void
 			return (max(array_map(static fn (Worker $worker) => $worker->hear(), $others)) - $released) / 1e9;
 		};
 		$hand_over(1);
-		$latencies = array_map(static fn () => $hand_over(1), range(1, 4 * OPTIONS['rounds']));
+		$latencies = array_map(static fn () => $hand_over(1), range(1, 2 * OPTIONS['rounds']));
 		$rates = [];
 		foreach ([10, 200] as $waiters) {
 			$rates[] = number_format($waiters / percentile(array_map(static fn () => $hand_over($waiters), range(1, max(1, intdiv(OPTIONS['rounds'], 5))))));
 		}
-		$rows[] = [strtok($library, ','), us(percentile($latencies)), us(percentile($latencies, 99)), ...$rates];
+		$rows[] = [strtok($library, ','), us(percentile($latencies)), us(max($latencies)), ...$rates];
 	}
-	table('Waiting', $rows);
+	table($rows);
 	measure_permits();
 }
 
@@ -249,7 +262,7 @@ function measure_permits(): void
 {
 	$server = RedisServer::start(['maxclients' => '2000']);
 	$redis = $server->connect();
-	$rows = [['five permits', 'turns a second, 10 processes', '100 processes', '100 processes, 5 ms of work', 'longest wait there', 'wake-ups for a turn']];
+	$rows = [['five permits', 'turns a second, 10 processes', '100 processes', '100 processes, 5 ms of work', 'longest wait in those 2 s', 'wake-ups for a turn']];
 	foreach (['redislock semaphore', ...(OPTIONS['peers'] ? ['Laravel funnel'] : [])] as $library) {
 		$workers = array_map(static fn () => worker($library, [$server->dsn()]), range(1, 100));
 		// @return array{string, float, float} turns a second, the longest wait, BLPOPs for a turn
@@ -257,15 +270,15 @@ function measure_permits(): void
 			$some = array_slice($workers, 0, $count);
 			array_map(static fn (Worker $worker) => $worker->ask(['turns', [0.0, 0]]), $some);
 			$redis->must('CONFIG', 'RESETSTAT');
-			array_map(static fn (Worker $worker) => $worker->tell(['turns', [5.0, $work]]), $some);
+			array_map(static fn (Worker $worker) => $worker->tell(['turns', [2.0, $work]]), $some);
 			$seen = array_map(static fn (Worker $worker) => $worker->hear(), $some);
 			$sum = array_sum(array_column($seen, 0));
-			return [number_format($sum / 5.0), max(array_column($seen, 1)), ($redis->calls()['blpop'] ?? 0) / $sum];
+			return [number_format($sum / 2.0), max(array_column($seen, 1)), ($redis->calls()['blpop'] ?? 0) / $sum];
 		};
 		[[$ten], [$hundred, , $wakes], [$working, $longest]] = [$turns(10, 0), $turns(100, 0), $turns(100, 5000)];
 		$rows[] = [$library, $ten, $hundred, $working, us($longest), sprintf('%.2f', $wakes)];
 	}
-	table('Five permits', $rows);
+	table($rows);
 }
 
 function measure_quorum(): void
@@ -280,12 +293,12 @@ function measure_quorum(): void
 	$quorum->cont(3, 4);
 	$ports = far_away($dsns, 1, $network);
 	$far = race(workers($libraries, array_map(static fn (int $port) => "redis://127.0.0.1:$port", $ports)), 50);
-	$rows = [['acquire and release on 5 servers', 'all up', 'redislock against it', '2 of them stopped', '1 ms away']];
+	$rows = [['acquire and release on 5 servers', 'all up', 'redislock ÷ this', '2 of them stopped', '1 ms away']];
 	foreach ($libraries as $library) {
 		$stopped = isset($gone[$library]) ? us(percentile($gone[$library])) : 'waits for its timeouts';
 		$rows[] = [$library, us(percentile($up[$library])), ratio($up['redislock'], $up[$library]), $stopped, us(percentile($far[$library]))];
 	}
-	table('A quorum', $rows);
+	table($rows);
 }
 
 /** The same lock on one server and on a cluster; and what a cycle costs the servers when the locks are on more of them. */
@@ -319,13 +332,13 @@ function measure_cluster(): void
 		return $cpu['used_cpu_user'] + $cpu['used_cpu_sys'];
 	}, $cluster->nodes));
 	foreach ([1, 2, 3] as $masters) {
-		$count = 2000 * OPTIONS['rounds'];
+		$count = 1000 * OPTIONS['rounds'];
 		$before = $used();
 		$cycles($client, array_slice($on, 0, $masters), $count);
 		$rows[] = ["locks on $masters of its masters", $masters === 1 ? us(percentile($many)) : '', $masters === 1 ? ratio($many, $one) : '',
 			us(($used() - $before) / $count)];
 	}
-	table('A cluster', $rows);
+	table($rows);
 }
 
 /** What the numbers are worth depends on it. */
@@ -342,21 +355,12 @@ function head(): string
 	}
 	extension_loaded('redis') && $versions[] = 'phpredis ' . phpversion('redis');
 	$commit = trim((string) shell_exec('git -C ' . escapeshellarg(__DIR__) . ' rev-parse --short HEAD 2>/dev/null'));
-	return "# Results\n\nBy `bench/run` at commit " . ($commit ?: '?') . gmdate(', Y-m-d') . ', on ' . trim($cpu[1] ?? php_uname('m'))
-		. sprintf(", load %.1f at the beginning.\n", sys_getloadavg()[0]) . implode(', ', $versions) . ".\n"
-		. <<<'TEXT'
-
-		Medians. Compare ratios, not times: another machine has other times. [docs/performance.md](../docs/performance.md) says what
-		the numbers mean. `bench/run --write` measures them anew.
-
-		On the same machine a lock without a fence is some microseconds faster, because Redis runs less Lua for it, but it cannot
-		protect your data from a worker that was paused. So the table of a free lock compares only locks with a fence; on a network
-		the round trips decide.
-
-		TEXT;
+	return "\nMeasured at commit " . ($commit ?: '?') . ' on ' . trim($cpu[1] ?? php_uname('m'))
+		. sprintf(", %d cores, load %.1f at the start, %d rounds.\n", (int) shell_exec('nproc'), sys_getloadavg()[0], OPTIONS['rounds'])
+		. implode(', ', $versions) . ".\n";
 }
 
-$options = ['rounds' => 15, 'peers' => true, 'ours' => ['redislock'], 'write' => false];
+$options = ['rounds' => 9, 'peers' => true, 'ours' => ['redislock'], 'write' => false];
 $parts = [];
 foreach (array_slice($argv, 1) as $argument) {
 	// bench/run has checked them.
@@ -368,12 +372,17 @@ foreach (array_slice($argv, 1) as $argument) {
 		default => $parts[] = $argument,
 	};
 }
+// The page compares builds in one table only.
+$options['write'] && $options['ours'] = ['redislock'];
 define('OPTIONS', $options);
 $shared = RedisServer::start();
 putenv("TEST_REDIS_SOCKET=$shared->socket");
-$options['write'] && ob_start();
-echo head();
-foreach ($parts ?: ['network', 'cycle', 'waiting', 'quorum', 'cluster'] as $part) {
-	"measure_$part"();
+$page = (string) file_get_contents(PAGE);
+foreach (['machine', ...$parts ?: ['network', 'cycle', 'waiting', 'renewal', 'sets', 'quorum', 'cluster']] as $part) {
+	ob_start();
+	$part === 'machine' ? print(head()) : "measure_$part"($options['rounds']);
+	$text = ob_get_flush();
+	$page = preg_replace_callback("~<!-- bench: $part -->\n\K.*?(?=<!-- /bench -->)~s", static fn () => "$text\n", $page, 1, $found);
+	$found === 1 || throw new RuntimeException("docs/performance.md has no place for $part");
 }
-$options['write'] && file_put_contents(__DIR__ . '/RESULTS.md', ob_get_clean());
+$options['write'] && file_put_contents(PAGE, $page);

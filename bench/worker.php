@@ -54,12 +54,13 @@ function phpredis(string $dsn): \Redis
 }
 
 /** Boots a small application. @param string $driver of the cache: redis is Laravel's own */
-function laravel(string $driver, string $dsn): void
+function laravel(string $driver, string $dsn, bool $confirm = true): void
 {
 	[$host, $port] = address($dsn);
 	$app = new \Illuminate\Foundation\Application(__DIR__);
 	$app->instance('config', new \Illuminate\Config\Repository([
-		'cache' => ['default' => 'redis', 'prefix' => "$driver:", 'stores' => ['redis' => ['driver' => $driver, 'connection' => 'default']]],
+		'cache' => ['default' => 'redis', 'prefix' => "$driver$confirm:", 'stores' => ['redis' => ['driver' => $driver, 'connection' => 'default']]],
+		'redislock' => ['confirm_release' => $confirm],
 		'database' => ['redis' => ['client' => 'phpredis', 'default' => ['host' => $host, 'port' => $port, 'database' => 0]]],
 	]));
 	$app->register(\Illuminate\Redis\RedisServiceProvider::class);
@@ -98,7 +99,8 @@ function library(string $name, array $dsns): array
 	switch ($name) {
 		case 'Laravel':
 		case 'Laravel with redislock':
-			laravel($name === 'Laravel' ? 'redis' : 'redislock', $dsns[0]);
+		case 'Laravel, unconfirmed':
+			laravel($name === 'Laravel' ? 'redis' : 'redislock', $dsns[0], $name !== 'Laravel, unconfirmed');
 			return [static fn () => \Illuminate\Support\Facades\Cache::lock('job', LEASE)->get(static fn () => true)];
 		case 'Laravel, waiting':
 			laravel('redis', $dsns[0]);
@@ -113,7 +115,8 @@ function library(string $name, array $dsns): array
 			});
 			return [static fn () => $dispatch(new Job(7))];
 		case 'Messenger with redislock':
-			$client = new \RedisLock\Client($dsns, 'bench:');
+		case 'Messenger, unconfirmed':
+			$client = new \RedisLock\Client($dsns, "$name:");
 			$nothing = new \Illuminate\Container\Container();
 			$dispatch = messenger(static fn (Job $job, \RedisLock\Symfony\Messenger\MessageLock $lock) => $lock->fence, new \RedisLock\Symfony\Messenger\LockMiddleware(
 				static fn () => $client,
@@ -122,6 +125,7 @@ function library(string $name, array $dsns): array
 				new \RedisLock\Symfony\Messenger\Backoff(),
 				$nothing,
 				new \Symfony\Component\Messenger\Transport\Sender\SendersLocator([], $nothing),
+				confirmRelease: $name !== 'Messenger, unconfirmed',
 			));
 			return [static fn () => $dispatch(new LockedJob(7))];
 		case 'Symfony':
