@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Tests;
 use Cluster;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\TestCase;
+use RedisLock\Symfony\Tests\App\Message\DirectJob;
 use RedisLock\Symfony\Tests\App\Message\Job;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Folder;
@@ -118,6 +119,8 @@ final class DocsTest extends TestCase
 		$this->app = new App(Redis::shared(), ['services' => $file]);
 		$this->assertTrue($this->app->wired->fencing->createLock('a')->acquire());
 		$this->assertSame(1, \App\RedisLogin::$asked);
+		$this->app->dispatch(new DirectJob('a', 'A'));
+		$this->assertSame(['begin', 'end'], $this->app->record('A'), 'a self-renewing lease works with a login');
 	}
 
 	/**

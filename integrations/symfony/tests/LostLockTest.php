@@ -132,7 +132,9 @@ final class LostLockTest extends TestCase
 		$this->assertSame($losses, $app->queued('failed'));
 		$retired = count($app->log('The worker exits'));
 		$this->assertGreaterThan(0, $retired);
-		$this->assertCount($retired + 1, array_unique(array_column($app->rows(), 'pid')));
+		// Compares neighbours, because a long run reuses process IDs.
+		$pairs = array_chunk(array_column($app->rows(), 'pid'), 2);
+		$this->assertCount($retired, array_filter($pairs, fn ($pids) => $pids[0] !== $pids[1]));
 	}
 
 	#[Group('with-the-extension')]

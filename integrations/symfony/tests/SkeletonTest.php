@@ -122,7 +122,7 @@ final class SkeletonTest extends TestCase
 		// Where the other commands find their Redis comes before .env.test.
 		$this->assertStringContainsString('OK (1 test', $skeleton->run('unset REDISLOCK_DSN; ' . end($steps)));
 		// The tests brought the polyfill. With a client for Redis it also takes real locks.
-		$skeleton->run('composer require predis/predis redislock/polyfill');
+		$skeleton->run('composer require predis/predis redislock/polyfill:^1.1');
 		$skeleton->follow("bin/console messenger:consume async -vv\n");
 		Eventually::true('a worker has charged the account', fn () => self::cents() === 500);
 	}
