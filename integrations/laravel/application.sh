@@ -4,6 +4,7 @@
 need_application() {
 	need_to_build
 	need composer command -v composer
+	need git command -v git
 	need unzip command -v unzip
 	install_missing
 	# Without it Composer asks for one thing after the other, which takes three times as long.

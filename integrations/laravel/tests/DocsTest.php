@@ -23,7 +23,13 @@ final class DocsTest extends TestCase
 	{
 		$this->folder = $_SERVER['TEST_WORK'] . '/reader';
 		mkdir($this->folder);
-		symlink(dirname(__DIR__, 3), "$this->folder/redislock");
+		$root = dirname(__DIR__, 3);
+		if (file_exists("$root/.git")) {
+			symlink($root, "$this->folder/redislock");
+			return;
+		}
+		// scripts/matrix copies the files alone into another Debian, and the reader has a clone.
+		$this->command(['bash', '-ec', 'git init -q redislock; cd redislock; cp -a "$0"/* .; git add .; git -c user.name=test -c user.email= commit -qm Copy', $root]);
 	}
 
 	private static function page(string $name): string

@@ -17,7 +17,7 @@ use RedisLock\Laravel\Tests\Support\QueueTestCase;
 /** What a real worker does after a job has lost its lock, and what the next job sees. */
 final class LostLockTest extends QueueTestCase
 {
-	private const STOPPED = 'RedisLock\LostException A';
+	private const STOPPED = 'stopped A';
 
 	private const UNHARMED = 'ABRS';
 
@@ -89,12 +89,13 @@ final class LostLockTest extends QueueTestCase
 	{
 		$this->redisClient = $client;
 		$this->useQueue($queue);
-		dispatch(new LosingJob(1, [$step], 0.1));
+		dispatch(new LosingJob(1, [$step], 0.5));
 		dispatch(new LaterJob(2));
 		$worker = $this->worker('--stop-when-empty');
 		$this->assertSame(1, $worker->wait(), $worker->output());
 		$this->assertSame([self::STOPPED], $this->outcomes());
 		$this->assertSame([1, 1], [$this->jobsInQueue(), DB::table('failed_jobs')->whereConnection($queue)->count()]);
+		$this->assertStringStartsWith('RedisLock\LostException', DB::table('failed_jobs')->value('exception'));
 		$this->assertSame($step === 'nested' ? 2 : 1, substr_count($this->log(), 'failed() read B'));
 		$this->assertStringContainsString('LosingJob lost the lock "job:1" and reached no checkpoint', $this->log());
 	}

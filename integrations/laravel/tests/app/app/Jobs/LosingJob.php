@@ -13,6 +13,7 @@ use Illuminate\Support\Facades\Mail;
 use Illuminate\Support\Facades\Redis;
 use RedisLock\Client;
 use RedisLock\Laravel\Fenced;
+use RedisLock\LostException;
 use Throwable;
 
 /** Loses its lock at once, and works until it is stopped. The renewal thread notices at an arbitrary point. */
@@ -50,9 +51,11 @@ final class LosingJob implements ShouldQueue
 	public function failed(Throwable $problem): void
 	{
 		Log::info('failed() read ' . Cache::get('bob'));
+		// A library may turn an interruption into an exception of its own, such as QueryException.
+		$stopped = $problem instanceof LostException || app('queue.worker')->shouldQuit;
 		DB::table('outcomes')->insert([
 			'number' => $this->number,
-			'outcome' => $problem::class . ' ' . Cache::get('alice'),
+			'outcome' => ($stopped ? 'stopped' : $problem) . ' ' . Cache::get('alice'),
 			'pid' => getmypid(),
 		]);
 	}
