@@ -29,7 +29,8 @@ final class Extension
 	/** Whether a lease can renew itself: redislock/polyfill would make it as long as all the renewals together. */
 	public static function renews(): bool
 	{
-		return extension_loaded('redislock') && config('redislock.login') === null;
+		// Version 1.0.0 of the extension cannot renew with a login callable.
+		return extension_loaded('redislock') && (phpversion('redislock') !== '1.0.0' || config('redislock.login') === null);
 	}
 
 	/** @throws RuntimeException if this PHP has not loaded the extension */

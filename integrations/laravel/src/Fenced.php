@@ -190,7 +190,7 @@ final class Fenced
 			$start = hrtime(true);
 			$attempt = new Attempt($lock, $this->name);
 			try {
-				return $attempt->run($job, $next, $grace);
+				return $attempt->run($job, $next, $grace, $renews && config('redislock.login') !== null ? min($lease, 60) : INF);
 			} finally {
 				Fences::giveBack($lock, $this->name, $lease, (hrtime(true) - $start) / 1e9, $attempt->stopped);
 			}

@@ -76,7 +76,7 @@ final class Fences
 					? 'its lease had not expired, so somebody released it by force, or Redis lost it (see "redislock doctor")'
 					: sprintf('after %.1f s its lease of %s s was over, and it %s', $worked, $lease, Extension::renews()
 						? 'could not be renewed. A longer one, with expireAfter(), survives longer failures'
-						: 'does not renew itself, because ' . (extension_loaded('redislock') ? 'the setting redislock.login is used' : 'the extension is missing')
+						: 'does not renew itself, because ' . (extension_loaded('redislock') ? 'the setting redislock.login is used with version 1.0.0 of the extension' : 'the extension is missing')
 							. '. Without expireAfter() it lasts until the timeout of the job, if it has one'))
 					. '. Another job may have run at the same time. Only database writes that check the fence are safe'));
 			}

@@ -141,7 +141,8 @@ final class DocsTest extends TestCase
 	 */
 	private function command(array $command, array $environment = [], int $status = 0): string
 	{
-		$process = new Process($command, $this->folder, $environment + [
+		// Since PHP 8.3 proc_open() searches our PATH, not the child's.
+		$process = new Process(['env', ...$command], $this->folder, $environment + [
 			'PATH' => "$_SERVER[TEST_WORK]/reader/bin:$_SERVER[TEST_WORK]/bin:" . getenv('PATH'),
 			'REDIS_PORT' => $_SERVER['TEST_REDIS_PORT'],
 			// A new application brings many tools for its development, and most of this page does not use them.

@@ -6,8 +6,6 @@ namespace RedisLock\Laravel\Tests;
 use App\Events\OrderPlaced;
 use App\Jobs\FencedJob;
 use App\Listeners\ShipOrder;
-use App\RedisLogin;
-use Illuminate\Queue\Jobs\FakeJob;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
@@ -16,7 +14,6 @@ use LogicException;
 use PHPUnit\Framework\Attributes\DataProvider;
 use RedisLock\ConnectionException;
 use RedisLock\Laravel\Fenced;
-use RedisLock\Laravel\Fences;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 use RedisLock\LostException;
 use RedisLock\NotAcquiredException;
@@ -219,24 +216,25 @@ final class FencedTest extends QueueTestCase
 		$this->assertStringContainsString("make retry_after of the connection \"$queue\" longer", $said[1][0]);
 	}
 
-	/** With a password that changes. */
-	public function testALeaseThatDoesNotRenewItselfLastsUntilTheTimeout(): void
+	public function testTheLeaseRenewsItselfWithARotatingPassword(): void
 	{
 		$this->redis()->rawCommand('ACL', 'SETUSER', 'tokens', 'on', '>fresh', '~*', '&*', '+@all');
-		config(['database.redis.default.username' => 'tokens', 'redislock.login' => RedisLogin::class]);
+		// The cache call is a checkpoint inside of a call of the lock.
+		config(['database.redis.default.username' => 'tokens', 'redislock.login' => fn () => Cache::remember('token', 100, fn () => 'fresh')]);
 		$reports = $this->collectReports();
-		$job = new FencedJob('a');
-		$job->job = new FakeJob();
-		Fences::$workerTimeout = 90;
-		try {
-			$remaining = (new Fenced('a'))->handle($job, static fn (FencedJob $job) => $job->fenceRemaining());
-			(new Fenced('a'))->expireAfter(1)->handle($job, fn () => $this->until(fn () => $this->redis()->exists($this->key('a')) === 0));
-		} finally {
-			Fences::$workerTimeout = 0;
-		}
-		$this->assertGreaterThan(85, $remaining);
-		$this->assertCount(1, $reports);
-		$this->assertStringContainsString('its lease of 1 s was over, and it does not renew itself, because the setting redislock.login is used', $reports[0]->getMessage());
+		(new Fenced('a'))->expireAfter(3)->handle(new FencedJob('a'), function (FencedJob $job): void {
+			usleep(3_100_000);
+			$this->assertLocked('a');
+			// The password expires and the server closes its connections, as Azure does. A checkpoint came in time.
+			$this->redis()->rawCommand('ACL', 'SETUSER', 'tokens', '>next');
+			Cache::getStore()->connection()->client()->set(Cache::getPrefix() . 'token', serialize('next'));
+			$job->fence();
+			$this->redis()->rawCommand('ACL', 'SETUSER', 'tokens', '<fresh');
+			$this->redis()->rawCommand('CLIENT', 'KILL', 'USER', 'tokens');
+			usleep(3_100_000);
+			$this->assertLocked('a');
+		});
+		$this->assertCount(0, $reports);
 	}
 
 	public function testAtMostTwoAtOnce(): void

@@ -41,9 +41,7 @@ final class LostLockTest extends QueueTestCase
 	public function testNoLossHarmsALaterJob(): void
 	{
 		$losses = (int) (getenv('TEST_LOSSES') ?: 24);
-		$smtp = $this->phpProcess('smtp.php');
-		$this->until(fn () => $smtp->output() !== '');
-		$this->smtpPort = trim($smtp->output());
+		$smtp = $this->startSmtp();
 		$random = new Randomizer(new Mt19937(1));
 		$kinds = ['database', 'open transaction', 'cache', 'redis', 'mail', 'socket'];
 		$expected = $mails = [];
@@ -100,6 +98,15 @@ final class LostLockTest extends QueueTestCase
 		$this->assertStringContainsString('LosingJob lost the lock "job:1" and reached no checkpoint', $this->log());
 	}
 
+	public function testAMailerThatWasStoppedInMidMessageDoesNotBlockTheWorker(): void
+	{
+		$smtp = $this->startSmtp();
+		dispatch(new LosingJob(1, ['half a mail'], 0));
+		$this->assertSame(-SIGALRM, $this->worker()->wait());
+		$this->assertSame([self::STOPPED], $this->outcomes());
+		$this->assertStringContainsString("\noperator failed\n", $smtp->output());
+	}
+
 	public function testAnInterruptedJobIsRetriedByAnotherWorker(): void
 	{
 		dispatch(new LosingJob(1, ['raw clients'], 0));
@@ -140,7 +147,7 @@ final class LostLockTest extends QueueTestCase
 			foreach (array_filter($workers, fn ($worker) => $worker->hasEnded()) as $lane => $worker) {
 				unset($workers[$lane]);
 				if ($worker->wait() !== 0) {
-					$this->assertSame(1, $worker->wait(), $worker->output());
+					$this->assertContains($worker->wait(), [1, -SIGALRM], $worker->output());
 					$last = DB::table('outcomes')->where('pid', $worker->pid)->orderByDesc('number')->value('outcome');
 					$this->assertSame(self::STOPPED, $last, $worker->output());
 					$workers[$lane] = $start($queues[$lane]);
@@ -149,6 +156,14 @@ final class LostLockTest extends QueueTestCase
 			}
 		}
 		return $retired;
+	}
+
+	private function startSmtp(): Process
+	{
+		$smtp = $this->phpProcess('smtp.php');
+		$this->until(fn () => $smtp->output() !== '');
+		$this->smtpPort = trim($smtp->output());
+		return $smtp;
 	}
 
 	private function outcomes(): array

@@ -27,8 +27,9 @@ final class Attempt
 	/**
 	 * @param Closure(object): mixed $next
 	 * @param float $grace seconds in which to reach a checkpoint after a loss; INF: never interrupt
+	 * @param float $loginEvery as for Checkpoints
 	 */
-	public function run(object $job, Closure $next, float $grace): mixed
+	public function run(object $job, Closure $next, float $grace, float $loginEvery): mixed
 	{
 		if ($this->lock instanceof LocalFence) {
 			return $next($job);
@@ -37,7 +38,7 @@ final class Attempt
 		$worker = WorkerProcess::current();
 		$levels = DatabaseConnections::transactionLevels();
 		// Version 1.0.0 of the extension has no checkpoints, and always interrupts.
-		$checkpoints = $this->lock instanceof GuardedMutex ? new Checkpoints($this->lock) : null;
+		$checkpoints = $this->lock instanceof GuardedMutex ? new Checkpoints($this->lock, $loginEvery) : null;
 		$returned = [];
 		$work = static function () use ($next, $job, &$returned): void {
 			$returned = [$next($job)];

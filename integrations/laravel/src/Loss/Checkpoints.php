@@ -10,8 +10,10 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\DatabaseTransactionsManager;
 use Illuminate\Foundation\Bus\PendingDispatch;
 use Illuminate\Queue\Queue;
+use Illuminate\Queue\TimeoutExceededException;
 use RedisLock\GuardedMutex;
 use RedisLock\LostException;
+use Throwable;
 
 /**
  * Stops one running job at a checkpoint once its lock is lost.
@@ -43,8 +45,12 @@ final class Checkpoints
 
 	private bool $redisWasReset = false;
 
-	public function __construct(private readonly GuardedMutex $lock)
+	private float $loginAt;
+
+	/** @param float $loginEvery seconds between two refreshes of a rotating password; INF: there is none */
+	public function __construct(private readonly GuardedMutex $lock, private readonly float $loginEvery)
 	{
+		$this->loginAt = hrtime(true) / 1e9 + $loginEvery;
 	}
 
 	/** @throws LostException if the running job, or one that runs it synchronously, has lost a lock */
@@ -58,6 +64,7 @@ final class Checkpoints
 			}
 			try {
 				$job->lock->checkpoint(inDestructor: true);
+				$job->refreshLogin();
 			} catch (LostException $lost) {
 				if (self::mayStop($lost)) {
 					$job->thrown ??= $lost;
@@ -75,6 +82,23 @@ final class Checkpoints
 			$this->lock->guard($job, $grace);
 		} finally {
 			unset(self::$active[spl_object_id($this)]);
+		}
+	}
+
+	/** The renewal thread cannot call PHP. It gets a current password only when the job renews. */
+	private function refreshLogin(): void
+	{
+		if (hrtime(true) / 1e9 < $this->loginAt) {
+			return;
+		}
+		$this->loginAt = hrtime(true) / 1e9 + $this->loginEvery;
+		try {
+			$this->lock->renew();
+		} catch (LostException | TimeoutExceededException $forTheJob) {
+			throw $forTheJob;
+		} catch (Throwable $problem) {
+			// The previous password may still be valid.
+			report($problem);
 		}
 	}
 

@@ -19,6 +19,9 @@ use RedisLock\Laravel\CallStack;
  */
 final class WorkerProcess
 {
+	/** How long the destructors of a retired worker may take. */
+	private const EXIT_SECONDS = 5;
+
 	private function __construct(private readonly Worker $worker, private readonly bool $isDaemon)
 	{
 	}
@@ -42,17 +45,30 @@ final class WorkerProcess
 	public function retire(string $job, string $lock): void
 	{
 		$this->worker->shouldQuit = true;
-		if ($this->isDaemon) {
-			// Some process managers restart a worker only after a failure. Registered late, so that it runs last.
-			app()->terminating(static fn () => app()->terminating(static fn () => exit(Worker::EXIT_ERROR)));
-		}
+		// Registered late, so that it runs after the application's own callbacks.
+		app()->terminating(fn () => app()->terminating($this->end(...)));
 		RedisConnections::reset(interrupted: true);
 		DatabaseConnections::disconnect();
 		$mail = app()->resolved('mail.manager') ? app('mail.manager') : null;
 		if ($mail instanceof MailManager) {
-			rescue($mail->forgetMailers(...));
+			// Keep the old transports: the destructor of one that was stopped in mid-message blocks on its QUIT.
+			app()->instance('redislock.old-mailers.' . $lock, clone $mail);
+			$mail->forgetMailers();
 		}
 		Log::warning("$job lost the lock \"$lock\" and reached no checkpoint in time, so it was interrupted. "
 			. 'This worker exits, because the interruption may have left a library in a broken state');
+	}
+
+	private function end(): void
+	{
+		if (function_exists('pcntl_alarm')) {
+			// The destructor of an interrupted client may wait for a reply that never comes.
+			pcntl_signal(SIGALRM, SIG_DFL);
+			pcntl_alarm(self::EXIT_SECONDS);
+		}
+		if ($this->isDaemon) {
+			// Some process managers restart a worker only after a failure.
+			exit(Worker::EXIT_ERROR);
+		}
 	}
 }

@@ -33,6 +33,10 @@ final class LosingJob implements ShouldQueue
 
 	public function handle(): void
 	{
+		if ($this->steps === ['half a mail']) {
+			$this->step('mail');
+			Mail::getSymfonyTransport()->executeCommand("DATA\r\n", [354]);
+		}
 		if ($this->steps !== ['nested']) {
 			// A nested job has the negated number, and takes away the lock of the outer one.
 			app(Client::class)->forceRelease('job:' . abs($this->number));
@@ -51,6 +55,7 @@ final class LosingJob implements ShouldQueue
 	public function failed(Throwable $problem): void
 	{
 		Log::info('failed() read ' . Cache::get('bob'));
+		Mail::raw('text', fn ($mail) => $mail->to('operator@example.test')->subject('failed'));
 		// A library may turn an interruption into an exception of its own, such as QueryException.
 		$stopped = $problem instanceof LostException || app('queue.worker')->shouldQuit;
 		DB::table('outcomes')->insert([
@@ -70,6 +75,7 @@ final class LosingJob implements ShouldQueue
 			'mail' => Mail::raw('text', fn ($mail) => $mail->to('loser@example.test')->subject('loser')),
 			'socket' => EchoClient::ask('loser'),
 			'raw clients' => self::breakConnections(),
+			'half a mail' => self::sleep(),
 			'nested' => dispatch_sync(new self(-$this->number, ['raw clients'])),
 		};
 	}
