@@ -79,8 +79,8 @@ $nodes = [RedisServer::start(tcp: true), RedisServer::start(tcp: true), RedisSer
 allow($nodes, $password);
 $asked = 0;
 $dsns = array_map(fn (RedisServer $node) => $node->tcpDsn('app'), $nodes);
-$client = new RedisLock\Client($dsns, prefix(), timeout: 0.2, login: function () use ($login): string {
-	usleep(150_000);
+$client = new RedisLock\Client($dsns, prefix(), timeout: 0.8, login: function () use ($login): string {
+	usleep(600_000);
 	return $login();
 });
 $client->initializeQuorum();

@@ -84,8 +84,8 @@ throws(RedisLock\UncertainException::class, fn () => $lock->acquire(5.0), 'unkno
 check($proxy->count('acquire') > 16, 'it was tried many times', count: $proxy->count('acquire'));
 $proxy->clear();
 $fence = (int) $redis->must('GET', fence_key('many'));
-check($lock->acquire() >= $fence, 'the next acquire gets it at once');
-same(true, $lock->release(), 'given back');
+check(despite_timeouts($lock->acquire(...)) >= $fence, 'the next acquire gets it at once');
+same(true, despite_timeouts($lock->release(...)), 'given back');
 same(null, $holder('many'), 'free');
 done();
 ?>

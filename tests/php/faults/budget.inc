@@ -36,8 +36,8 @@ const CALLER = <<<'PHP'
 	if ($prepared) {
 		// An idle connection.
 		$held = $client->lock("held for $name", 60.0);
-		$held->acquire() > 0 || throw new Exception('not acquired');
-		$client->inspect('job');
+		$held->acquire(30.0) > 0 || throw new Exception('not acquired');
+		despite_timeouts(fn () => $client->inspect('job'));
 	}
 	ready();
 	$thrown = 'nothing';

@@ -12,7 +12,8 @@ $server = RedisServer::start();
 $redis = $server->connect();
 $proxy = FaultProxy::before($server);
 $client = $proxy->client(timeout: 0.1);
-$lock = $client->lock('job', 60.0);
+// It shares the connections, and its calls are to succeed.
+$lock = $proxy->client(timeout: 2.0)->lock('job', 60.0);
 $lock->acquire();
 $lock->release();
 $before = open_descriptors();

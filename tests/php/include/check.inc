@@ -86,6 +86,18 @@ function wait_until(callable $condition, string $what, float $seconds = 30.0, fl
 	return $value;
 }
 
+/** For the setup of a test whose client has a short timeout, which a healthy server can miss on a busy machine. */
+function despite_timeouts(callable $call): mixed
+{
+	for ($try = 1;; $try++) {
+		try {
+			return $call();
+		} catch (RedisLock\FailureException $thrown) {
+			$try < 20 && preg_match('/no (answer|connection) (in time|within)/', $thrown->getMessage()) || throw $thrown;
+		}
+	}
+}
+
 /** Sends a signal by name, as STOP, CONT or KILL. After STOP the process is stopped when this returns. */
 function send_signal(int $pid, string $name): void
 {

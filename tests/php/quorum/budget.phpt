@@ -34,8 +34,8 @@ const CALLER = <<<'PHP'
 	$client = new RedisLock\Client($dsns, prefix(), connectTimeout: 60.0, timeout: $timeout, retryFor: 60.0);
 	if ($prepared) {
 		$held = $client->lock("held for $name", 50.0);
-		$held->acquire() > 0 || throw new Exception('not acquired');
-		$client->inspect('job');
+		$held->acquire(30.0) > 0 || throw new Exception('not acquired');
+		despite_timeouts(fn () => $client->inspect('job'));
 	}
 	ready();
 	$thrown = 'nothing';

@@ -11,6 +11,9 @@ require __DIR__ . '/quorum.inc';
 // What each call says 500 times in a row.
 function all_of(callable $call): array
 {
+	global $holder;
+	// On a busy machine all calls together take longer than the longest lease of a quorum.
+	$holder->isHeld() && $holder->renew();
 	$seen = [];
 	for ($i = 0; $i < 500; $i++) {
 		try {
@@ -24,7 +27,7 @@ function all_of(callable $call): array
 }
 
 $quorum = Quorum::start(5);
-$client = $quorum->client();
+$client = $quorum->client(timeout: 30.0);
 $holder = $client->lock('job', 60.0);
 $holder->acquire();
 $quorum->waitHeld(5, 'job');
@@ -56,8 +59,8 @@ foreach ($calls as $name => $call) {
 
 // As many nodes as not: half of them is no majority, and that is certain.
 $quorum = Quorum::start(4);
-$client = $quorum->client();
-$quorum->each([0, 1], fn (RespConnection $node) => $node->must('SET', $quorum->prefix . 'job', 'owner', 'PX', 60_000));
+$client = $quorum->client(timeout: 30.0);
+$quorum->each([0, 1], fn (RespConnection $node) => $node->must('SET', $quorum->prefix . 'job', 'owner', 'PX', 600_000));
 same(['false' => 500], all_of(fn () => $client->renew('job', 'owner', 60.0)), '2 of 4 hold it: renew() is false');
 same(['NULL' => 500], all_of(fn () => $client->lock('job')->attach('owner')), '2 of 4 hold it: attach() is null');
 same(['NULL' => 500], all_of(fn () => $client->lock('job')->acquire()), '2 of 4 hold it: acquire() is null');

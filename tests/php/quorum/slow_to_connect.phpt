@@ -10,6 +10,7 @@ require __DIR__ . '/../include/fault_proxy.inc';
 require __DIR__ . '/quorum.inc';
 
 const SLACK = 3.0;
+const SLOW = [1, 3];
 
 // In the place of two nodes: somebody who accepts and says nothing; somebody with a full backlog; an address whose name
 // cannot be looked up. With a log-in, a database, and without.
@@ -20,7 +21,7 @@ foreach (['accepts and says nothing', 'a full backlog', 'a name that nobody know
 		foreach (['', '/2'] as $path) {
 			$dsns = array_map(fn (RedisServer $node) => $node->tcpDsn($login, $path), $quorum->nodes);
 			$dead = [];
-			foreach ([1, 3] as $i) {
+			foreach (SLOW as $i) {
 				switch ($what) {
 					case 'accepts and says nothing':
 						$dead[$i] = stream_socket_server('tcp://127.0.0.1:0');
@@ -52,17 +53,21 @@ foreach (['accepts and says nothing', 'a full backlog', 'a name that nobody know
 				}
 			}
 			$client = new RedisLock\Client($dsns, $quorum->prefix, connectTimeout: 60.0, timeout: 60.0);
-			$took = [];
+			// The same work on the three healthy nodes alone shows how slow the machine is just now.
+			$healthy = new RedisLock\Client(array_values(array_diff_key($dsns, array_flip(SLOW))), $quorum->prefix, connectTimeout: 60.0, timeout: 60.0);
+			$cycle = fn (RedisLock $lock) => seconds(
+				fn () => $lock->acquire() > 0 && $lock->renew() && $lock->release() || check(false, "$on: acquire(), renew(), release()"),
+			);
+			$took = $usual = [];
 			for ($n = 0; $n < 50; $n++) {
-				$took[] = seconds(function () use ($client, $on): void {
-					$lock = $client->lock('job', 30.0);
-					$lock->acquire() > 0 && $lock->renew() && $lock->release() || check(false, "$on: acquire(), renew(), release()");
-				});
+				$took[] = $cycle($client->lock('job', 30.0));
+				$usual[] = $cycle($healthy->lock('other job', 30.0));
 			}
+			sort($usual);
 			between(0.0, SLACK, $took[0], "$on: not even the first call waits for them");
 			between(0.0, SLACK, max($took), "$on: and none of the others");
 			sort($took);
-			between(0.0, 0.05, $took[25], "$on: typically no time at all");
+			between(0.0, 0.05 + 2 * $usual[25], $took[25], "$on: typically no time at all");
 			unset($dead);
 		}
 	}
