@@ -76,14 +76,26 @@ static void give_back(rl_lock_set *set, const rl_client *client)
 }
 
 /* The first ones may have waited for the last one for long: then the leases begin anew. */
-static rl_status refresh(rl_lock_set *set, const rl_client *client, rl_error *error)
+static rl_status refresh(rl_lock_set *set, const rl_client *client, int64_t wait_until, rl_error *error)
 {
 	const int64_t lease_ms = set->locks[0].lease_ms;
+	const int64_t moment = now(client);
+	rl_status status;
+	rl_call call;
 
 	if (set->count == 1 || rl_lock_set_remaining(set, client) >= lease_ms * RL_US_PER_MS * 9 / 10) {
 		return RL_OK;
 	}
-	return rl_lock_set_renew(set, client, lease_ms, error);
+	/* Failures are retried within the caller's wait, as those of an acquire are. */
+	rl_call_begin(&call, client, moment, moment < wait_until ? wait_until - moment : 0, set->locks[0].keys.lock, error);
+	do {
+		status = rl_lock_set_renew(set, client, lease_ms, error);
+		if (status == RL_OK || status == RL_NO || status == RL_INTERRUPTED || now(client) >= wait_until) {
+			break;
+		}
+		rl_call_note_delay(&call);
+	} while (rl_call_retry(&call, &status));
+	return status;
 }
 
 /* Returns how many members it took, from `first` on. */
@@ -140,7 +152,7 @@ rl_status rl_lock_set_acquire(rl_lock_set *set, const rl_client *client, int64_t
 	}
 	for (;;) {
 		const rl_status taken = take_all(set, client, until, error);
-		const rl_status status = taken == RL_OK ? refresh(set, client, error) : taken;
+		const rl_status status = taken == RL_OK ? refresh(set, client, until, error) : taken;
 
 		if (status == RL_OK) {
 			return RL_OK;

@@ -206,6 +206,23 @@ static void a_child_forked_during_a_batch_holds_nothing(void **state)
 	end_set(f, &set);
 }
 
+static void a_failed_refresh_is_retried_within_the_wait(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+
+	/* Somebody else holds the last name for another 5 s. */
+	rl_lock_forget(&locks[LOCKS - 1]);
+	assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_NO);
+	world_pass(25 * S);
+	world_next(RL_SCRIPT_RENEW, (world_plan) {.travel_us = SIM_NEVER});
+	world_next(RL_SCRIPT_RENEW, (world_plan) {.travel_us = SIM_NEVER});
+	assert_int_equal(rl_lock_set_acquire(&set, f->client, 30000, &f->error), RL_OK);
+	assert_true(rl_lock_set_remaining(&set, f->client) > 29 * S);
+	end_set(f, &set);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -214,6 +231,7 @@ int main(void)
 		TEST(a_release_takes_no_longer_than_that_of_one_lock),
 		TEST(a_renewal_takes_no_longer_than_that_of_one_lock),
 		TEST(round_trips_on_one_server),
+		TEST(a_failed_refresh_is_retried_within_the_wait),
 		TEST(a_failed_batch_is_repeated),
 		TEST(an_interrupted_batch_holds_nothing),
 		TEST(a_child_forked_during_a_batch_holds_nothing),
