@@ -181,6 +181,16 @@ final class CheckpointTest extends QueueTestCase
 		$this->assertSame([], self::notes());
 	}
 
+	public function testAJobCanRecordItsOwnFailure(): void
+	{
+		$this->useQueue('database');
+		dispatch(new FreeJob('b'));
+		$queued = Queue::pop();
+		Queue::failing(fn () => self::note('failed'));
+		$this->fenced(fn () => [$this->lose(), $queued->fail()]);
+		$this->assertSame([['failed'], 0], [self::notes(), $this->jobsInQueue()]);
+	}
+
 	public function testNestedJobs(): void
 	{
 		$inner = fn (string $lost) => $this->fenced(fn () => [$this->lose($lost), self::note('inner')], 'b');

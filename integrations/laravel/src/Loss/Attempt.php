@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Loss;
 
 use Closure;
-use Illuminate\Contracts\Queue\Job;
+use Illuminate\Queue\Jobs\Job;
 use RedisLock\GuardedMutex;
 use RedisLock\Laravel\LocalFence;
 use RedisLock\LostException;

@@ -6,9 +6,9 @@ namespace RedisLock\Laravel\Loss;
 use Closure;
 use Illuminate\Broadcasting\PendingBroadcast;
 use Illuminate\Cache\Lock;
-use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\DatabaseTransactionsManager;
 use Illuminate\Foundation\Bus\PendingDispatch;
+use Illuminate\Queue\Jobs\Job;
 use Illuminate\Queue\Queue;
 use Illuminate\Queue\TimeoutExceededException;
 use RedisLock\GuardedMutex;
@@ -94,9 +94,10 @@ final class Checkpoints
 		$this->loginAt = hrtime(true) / 1e9 + $this->loginEvery;
 		try {
 			$this->lock->renew();
-		} catch (LostException | TimeoutExceededException $forTheJob) {
-			throw $forTheJob;
 		} catch (Throwable $problem) {
+			if ($problem instanceof LostException || $problem instanceof TimeoutExceededException) {
+				throw $problem;
+			}
 			// The previous password may still be valid.
 			report($problem);
 		}
