@@ -311,6 +311,12 @@ See CHANGELOG.md.
   <file name="tests/php/cluster/slow_migration.phpt" role="test"/>
   <file name="tests/php/cluster/uses.phpt" role="test"/>
   <file name="tests/php/cluster/waiters.phpt" role="test"/>
+  <file name="tests/php/deployments/deployments.inc" role="test"/>
+  <file name="tests/php/deployments/names.c" role="test"/>
+  <file name="tests/php/deployments/referee.inc" role="test"/>
+  <file name="tests/php/deployments/scene.inc" role="test"/>
+  <file name="tests/php/deployments/table.phpt" role="test"/>
+  <file name="tests/php/deployments/workers.inc" role="test"/>
   <file name="tests/php/endurance/cycles.phpt" role="test"/>
   <file name="tests/php/endurance/failed_connections.phpt" role="test"/>
   <file name="tests/php/endurance/other_ways.phpt" role="test"/>

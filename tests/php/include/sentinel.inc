@@ -31,16 +31,20 @@ final class Watched
 		$master = RedisServer::start($options, tcp: true);
 		$options['replicaof'] = ['127.0.0.1', (string) $master->port];
 		$this->servers = [$master, RedisServer::start($options, tcp: true), RedisServer::start($options, tcp: true)];
-		$this->startSentinels($master, $sentinelOptions);
+		$this->monitor($master, self::startSentinels($sentinelOptions));
 		$this->settle();
 	}
 
-	/** Three new sentinels, in the place of those there were. */
-	public function startSentinels(RedisServer $master, array $sentinelOptions = []): void
+	/** @return list<RedisServer> three that watch nothing yet */
+	public static function startSentinels(array $options = []): array
 	{
-		$sentinels = [];
-		for ($i = 0; $i < 3; $i++) {
-			$sentinels[] = $sentinel = RedisServer::start($sentinelOptions, tcp: true, sentinel: true);
+		return array_map(fn () => RedisServer::start($options, tcp: true, sentinel: true), range(1, 3));
+	}
+
+	/** These sentinels take the place of those there were. */
+	public function monitor(RedisServer $master, array $sentinels): void
+	{
+		foreach ($sentinels as $sentinel) {
 			$redis = $sentinel->connect();
 			// While a fail-over is on, INFO comes once a second. Within four publish-periods its leader must have told the others
 			// of the new master, or they undo it; a replica that was silent for five ping-periods is not chosen.
