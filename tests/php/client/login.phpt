@@ -96,9 +96,9 @@ $password = 'second';
 same(true, $lock->release(), 'can be tried again');
 
 // Its time is not the server's.
-$password = fn () => usleep(400_000) ?? 'second';
+$password = fn () => usleep(2_000_000) ?? 'second';
 $disconnect();
-$lock = $client($login, 'app', timeout: 0.1, connectTimeout: 0.1)->lock('slow');
+$lock = $client($login, 'app', timeout: 0.5, connectTimeout: 0.5)->lock('slow');
 check($lock->acquire() > 0, 'it takes four times as long as the server may');
 
 // It uses locks: others, and those that need this very login.
