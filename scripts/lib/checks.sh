@@ -115,7 +115,7 @@ links_lead_to_headings() {
 }
 
 workflows_name_files() {
-	in_tree grep -rhoE '(^|[ "])(scripts|tests|docs|\.ci)/[A-Za-z0-9_./-]+' .github/workflows | tr -d ' "' | sort -u |
+	in_tree grep -rhoE '(^|[ "])(scripts|tests|docs|\.ci)/[A-Za-z0-9_./-]*[A-Za-z0-9_/]' .github/workflows | tr -d ' "' | sort -u |
 		while read -r file; do [ -e "$root/$file" ] || echo "there is no $file"; done
 }
 
