@@ -4,6 +4,7 @@
 
 typedef enum incident_kind {
 	INCIDENT_NONE, /* but slots may move, and masters may be replaced as planned */
+	INCIDENT_SLOW_MIGRATION,
 	INCIDENT_CRASH,
 	INCIDENT_HANG,
 	INCIDENT_NEW_ADDRESSES,
@@ -24,6 +25,9 @@ void incident_plan(void)
 										 : INCIDENT_NEW_ADDRESSES;
 
 	kind = p->changes != CHANGES_NONE ? INCIDENT_NONE : (incident_kind) sim_between(INCIDENT_CRASH, last);
+	if (kind != INCIDENT_NONE && p->cluster && p->sentinels == 0 && !p->sharded && p->replicas == 0) {
+		kind = INCIDENT_SLOW_MIGRATION;
+	}
 	victim = (int) sim_between(0, (p->quorum ? p->nodes : p->masters) - 1);
 	silent = kind == INCIDENT_HANG || sim_chance(50);
 	/* Often before the first renewal, when the thread has not talked to any server yet. */
@@ -35,10 +39,26 @@ void incident_plan(void)
 	}
 }
 
+/* The keys move at once, and the slots stay open: only ASKING reaches them. */
+static void migrate_slowly(process *process)
+{
+	const store *source = &node_all[0].store;
+
+	cluster_open(1);
+	while (source->key_count > 0) {
+		cluster_move_key((store_text) {source->keys[0].name, source->keys[0].name_length});
+	}
+	process_sleep(process, duration);
+	cluster_close();
+}
+
 void incident_run(process *process)
 {
 	process_sleep(process, start);
 	switch (kind) {
+		case INCIDENT_SLOW_MIGRATION:
+			migrate_slowly(process);
+			break;
 		case INCIDENT_CRASH:
 			node_crash(&node_all[victim], duration, silent);
 			break;
@@ -57,6 +77,11 @@ void incident_run(process *process)
 	}
 }
 
+bool incident_is_migration(void)
+{
+	return kind == INCIDENT_SLOW_MIGRATION;
+}
+
 int64_t incident_start(void)
 {
 	return start;
@@ -64,8 +89,9 @@ int64_t incident_start(void)
 
 bool incident_affects(store_text key)
 {
-	return kind != INCIDENT_NONE && kind != INCIDENT_NEW_ADDRESSES && !sim_profile.quorum && sim_now >= start
-		&& cluster_shard(key) == victim;
+	const bool hits_victim = kind == INCIDENT_CRASH || kind == INCIDENT_HANG || kind == INCIDENT_REPLICA_LAGS;
+
+	return hits_victim && !sim_profile.quorum && sim_now >= start && cluster_shard(key) == victim;
 }
 
 int64_t incident_recovered_at(void)

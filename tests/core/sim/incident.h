@@ -12,6 +12,9 @@ void incident_run(process *process);
 
 int64_t incident_start(void);
 
+/* Whether it is a slot migration that takes long, while all servers are healthy. */
+bool incident_is_migration(void);
+
 /* Whether the master of this key may be unable to renew a lease because of the incident. */
 bool incident_affects(store_text key);
 

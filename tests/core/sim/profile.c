@@ -166,7 +166,7 @@ static void draw_renewal(profile *p)
 	p->most_connections = SIM_CLIENTS * 64;
 	if (p->cluster) {
 		p->sharded = p->sentinels == 0 && sim_chance(80);
-		p->changes = p->sentinels == 0 && !p->sharded ? CHANGES_GENTLE : CHANGES_NONE;
+		p->changes = p->sentinels == 0 && !p->sharded && sim_chance(50) ? CHANGES_GENTLE : CHANGES_NONE;
 		p->change_every = 3 * SIM_S;
 		p->node_timeout_us = sim_spread(200 * SIM_MS, 15 * SIM_S);
 		p->replicas = p->nodes > p->masters + p->sentinels && sim_chance(50);

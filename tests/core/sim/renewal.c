@@ -181,7 +181,7 @@ static void hold(process *process)
 {
 	const int count = (int) sim_between(shards(), sim_profile.sharded ? MOST_LEASES : 3);
 	rl_client *clients[2];
-	lease leases[MOST_LEASES];
+	lease leases[MOST_LEASES] = {0};
 
 	clients[0] = new_client(process, sim_profile.replicas);
 	clients[1] = new_client(process, 0);
@@ -193,6 +193,10 @@ static void hold(process *process)
 	keep_renewing(process, leases, count, incident_start() + SIM_MS);
 	if (sim_profile.replicas > 0 && sim_broken() == NULL && sim_chance(50)) {
 		renew_for_longer(process, &leases[sim_between(0, count - 1)]);
+	}
+	if (incident_is_migration() && sim_broken() == NULL
+		&& rl_lock_renew(&leases[0].lock, leases[0].client, sim_profile.lease_ms[0], &process->error) != RL_OK) {
+		sim_break("migration: the holder cannot renew its lease: %s", process->error.message);
 	}
 	keep_renewing(process, leases, count, end);
 	for (int i = 0; i < count; i++) {
