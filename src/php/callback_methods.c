@@ -98,7 +98,7 @@ static void call_back(php_redislock_lock *lock, php_redislock_callback *callback
 	php_redislock_call_guarded(&lock->holder, callback, &fence, result);
 }
 
-PHP_METHOD(RedisLock, synchronized)
+static void synchronize(INTERNAL_FUNCTION_PARAMETERS, bool shared)
 {
 	php_redislock_callback callback;
 	php_redislock_lock *lock;
@@ -114,8 +114,13 @@ PHP_METHOD(RedisLock, synchronized)
 	if (lock == NULL) {
 		RETURN_THROWS();
 	}
-	held = !php_redislock_require_free(lock, "synchronized");
-	status = held ? RL_INTERRUPTED : php_redislock_acquire(lock, false, wait_ms, NULL, &error);
+	if (shared && lock->client->topology->turn == NULL) {
+		lock->busy = false;
+		zend_throw_error(redislock_ce_error, "RedisLock::synchronizedRead(): a quorum has no shared locks");
+		RETURN_THROWS();
+	}
+	held = !php_redislock_require_free(lock, shared ? "synchronizedRead" : "synchronized");
+	status = held ? RL_INTERRUPTED : php_redislock_acquire(lock, shared, wait_ms, NULL, &error);
 	lock->busy = false;
 	if (status == RL_NO) {
 		char name[100];
@@ -140,6 +145,16 @@ PHP_METHOD(RedisLock, synchronized)
 		release_after(lock, return_value);
 	}
 	lock->busy = false;
+}
+
+PHP_METHOD(RedisLock, synchronized)
+{
+	synchronize(INTERNAL_FUNCTION_PARAM_PASSTHRU, false);
+}
+
+PHP_METHOD(RedisLock, synchronizedRead)
+{
+	synchronize(INTERNAL_FUNCTION_PARAM_PASSTHRU, true);
 }
 
 PHP_METHOD(RedisLock, guard)

@@ -51,6 +51,13 @@ PHP_METHOD(RedisLock, acquireRead)
 	lock->busy = false;
 }
 
+/* Whether this process acquired the lock, and no longer holds it although it has not given it up. */
+static bool is_lost(const php_redislock_lock *lock)
+{
+	return !lock->holder.given_up && lock->core.process == rl_runtime_process(lock->client->runtime)
+		&& !rl_lock_is_held(&lock->core, lock->client);
+}
+
 static void turn(zval *this, zval *return_value, bool shared)
 {
 	const char *method = shared ? "downgrade" : "upgrade";
@@ -61,7 +68,9 @@ static void turn(zval *this, zval *return_value, bool shared)
 	if (lock == NULL) {
 		return;
 	}
-	if (!rl_lock_is_held(&lock->core, lock->client) || (lock->core.keys.weight > 0) == shared) {
+	if (is_lost(lock)) {
+		ZVAL_NULL(return_value);
+	} else if (!rl_lock_is_held(&lock->core, lock->client) || (lock->core.keys.weight > 0) == shared) {
 		zend_throw_error(redislock_ce_error, "RedisLock::%s(): this object does not hold the %s lock", method,
 			shared ? "exclusive" : "shared");
 	} else {

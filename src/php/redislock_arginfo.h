@@ -1,5 +1,5 @@
 /* This is a generated file, edit the .stub.php file instead.
- * Stub hash: 156bf557d647aa7cb2c3e66dddbc6b3d8db05291 */
+ * Stub hash: 645883819096c86b64931d667d6d8b1b35092a1a */
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock___construct, 0, 0, 1)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
@@ -20,6 +20,12 @@ ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_acquireRead, 0, 0, IS_LONG, 1)
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, wait, IS_DOUBLE, 0, "0.0")
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_synchronizedRead, 0, 1, IS_MIXED, 0)
+	ZEND_ARG_TYPE_INFO(0, callback, IS_CALLABLE, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, wait, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, grace, IS_DOUBLE, 0, "0.0")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_upgrade, 0, 0, IS_LONG, 1)
@@ -46,11 +52,7 @@ ZEND_END_ARG_INFO()
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_token, 0, 0, IS_STRING, 1)
 ZEND_END_ARG_INFO()
 
-ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_synchronized, 0, 1, IS_MIXED, 0)
-	ZEND_ARG_TYPE_INFO(0, callback, IS_CALLABLE, 0)
-	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, wait, IS_DOUBLE, 0, "0.0")
-	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, grace, IS_DOUBLE, 0, "0.0")
-ZEND_END_ARG_INFO()
+#define arginfo_class_RedisLock_synchronized arginfo_class_RedisLock_synchronizedRead
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_guard, 0, 1, IS_MIXED, 0)
 	ZEND_ARG_TYPE_INFO(0, callback, IS_CALLABLE, 0)
@@ -101,7 +103,7 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Mutex_detach arginfo_class_RedisLock_detach
 
-#define arginfo_class_RedisLock_GuardedMutex_synchronized arginfo_class_RedisLock_synchronized
+#define arginfo_class_RedisLock_GuardedMutex_synchronized arginfo_class_RedisLock_synchronizedRead
 
 #define arginfo_class_RedisLock_GuardedMutex_guard arginfo_class_RedisLock_guard
 
@@ -112,6 +114,8 @@ ZEND_END_ARG_INFO()
 #define arginfo_class_RedisLock_GuardedMutex_wasInterrupted arginfo_class_RedisLock_isHeld
 
 #define arginfo_class_RedisLock_ReadWriteMutex_acquireRead arginfo_class_RedisLock_acquireRead
+
+#define arginfo_class_RedisLock_ReadWriteMutex_synchronizedRead arginfo_class_RedisLock_synchronizedRead
 
 #define arginfo_class_RedisLock_ReadWriteMutex_upgrade arginfo_class_RedisLock_upgrade
 
@@ -129,7 +133,7 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_MutexSet_remaining arginfo_class_RedisLock_remaining
 
-#define arginfo_class_RedisLock_MutexSet_synchronized arginfo_class_RedisLock_synchronized
+#define arginfo_class_RedisLock_MutexSet_synchronized arginfo_class_RedisLock_synchronizedRead
 
 #define arginfo_class_RedisLock_MutexSet_guard arginfo_class_RedisLock_guard
 
@@ -165,7 +169,7 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Semaphore_token arginfo_class_RedisLock_token
 
-#define arginfo_class_RedisLock_Semaphore_synchronized arginfo_class_RedisLock_synchronized
+#define arginfo_class_RedisLock_Semaphore_synchronized arginfo_class_RedisLock_synchronizedRead
 
 #define arginfo_class_RedisLock_Semaphore_guard arginfo_class_RedisLock_guard
 
@@ -198,7 +202,7 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_LockSet_guard arginfo_class_RedisLock_guard
 
-#define arginfo_class_RedisLock_LockSet_synchronized arginfo_class_RedisLock_synchronized
+#define arginfo_class_RedisLock_LockSet_synchronized arginfo_class_RedisLock_synchronizedRead
 
 ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_MutexFactory_lock, 0, 1, RedisLock\\Mutex, 0)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
@@ -294,6 +298,7 @@ ZEND_METHOD(RedisLock, __construct);
 ZEND_METHOD(RedisLock, acquire);
 ZEND_METHOD(RedisLock, attach);
 ZEND_METHOD(RedisLock, acquireRead);
+ZEND_METHOD(RedisLock, synchronizedRead);
 ZEND_METHOD(RedisLock, upgrade);
 ZEND_METHOD(RedisLock, downgrade);
 ZEND_METHOD(RedisLock, renew);
@@ -337,6 +342,7 @@ static const zend_function_entry class_RedisLock_methods[] = {
 	ZEND_ME(RedisLock, acquire, arginfo_class_RedisLock_acquire, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, attach, arginfo_class_RedisLock_attach, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, acquireRead, arginfo_class_RedisLock_acquireRead, ZEND_ACC_PUBLIC)
+	ZEND_ME(RedisLock, synchronizedRead, arginfo_class_RedisLock_synchronizedRead, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, upgrade, arginfo_class_RedisLock_upgrade, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, downgrade, arginfo_class_RedisLock_downgrade, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, renew, arginfo_class_RedisLock_renew, ZEND_ACC_PUBLIC)
@@ -382,6 +388,7 @@ static const zend_function_entry class_RedisLock_GuardedMutex_methods[] = {
 
 static const zend_function_entry class_RedisLock_ReadWriteMutex_methods[] = {
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_ReadWriteMutex, acquireRead, arginfo_class_RedisLock_ReadWriteMutex_acquireRead, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_ReadWriteMutex, synchronizedRead, arginfo_class_RedisLock_ReadWriteMutex_synchronizedRead, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_ReadWriteMutex, upgrade, arginfo_class_RedisLock_ReadWriteMutex_upgrade, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_ReadWriteMutex, downgrade, arginfo_class_RedisLock_ReadWriteMutex_downgrade, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_FE_END

@@ -349,7 +349,12 @@ trait Ownership
 	public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed
 	{
 		Check::grace($grace);
-		$this->take('synchronized', $wait, null, $this->limit > 0 ? $this->weight : 0)
+		return $this->synchronize('synchronized', $callback, $wait, $this->limit > 0 ? $this->weight : 0);
+	}
+
+	private function synchronize(string $method, callable $callback, float $wait, int $weight): mixed
+	{
+		$this->take($method, $wait, null, $weight)
 			?? throw new NotAcquiredException("Lock \"$this->name\": " . ($this->isHeldHere()
 				? 'another object of this process holds it, so this one has waited for itself' : 'somebody else held it until the end of the wait'));
 		try {

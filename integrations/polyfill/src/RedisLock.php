@@ -2,6 +2,7 @@
 declare(strict_types=1);
 
 use RedisLock\Polyfill\Call;
+use RedisLock\Polyfill\Check;
 use RedisLock\Polyfill\Ownership;
 use RedisLock\RedisLockError;
 use RedisLock\UncertainException;
@@ -26,6 +27,12 @@ final class RedisLock implements RedisLock\ReadWriteMutex
 		return $this->take('acquireRead', $wait, null, 1);
 	}
 
+	public function synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed
+	{
+		Check::grace($grace);
+		return $this->synchronize('synchronizedRead', $callback, $wait, 1);
+	}
+
 	public function upgrade(): ?int
 	{
 		return $this->turn('upgrade', 'exclusive', 0);
@@ -39,6 +46,9 @@ final class RedisLock implements RedisLock\ReadWriteMutex
 	/** @param int $weight 1: become a shared lock; 0: the exclusive one */
 	private function turn(string $method, string $kind, int $weight): ?int
 	{
+		if (!$this->isHeld() && !$this->isGivenUp && $this->acquiredBy === getmypid()) {
+			return null;
+		}
 		if (!$this->isHeld() || $this->weight === $weight) {
 			throw new RedisLockError("RedisLock::$method(): this object does not hold the " . ($weight === 1 ? 'exclusive' : 'shared') . ' lock');
 		}

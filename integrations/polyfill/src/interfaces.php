@@ -232,12 +232,29 @@ if (!interface_exists(ReadWriteMutex::class, false)) {
 		public function acquireRead(float $wait = 0.0): ?int;
 
 		/**
+		 * As synchronized(), with a shared lock.
+		 *
+		 * @template T
+		 *
+		 * @phpstan-param callable(int<1, max>, ReadWriteMutex): T $callback
+		 * @psalm-param callable(int<1, max>, ReadWriteMutex): T $callback
+		 * @param float $grace with $renewFor: seconds from a loss until $callback is interrupted; INF: never
+		 * @phpstan-return T
+		 * @psalm-return T
+		 * @throws NotAcquiredException
+		 * @throws FailureException
+		 * @throws LostException
+		 * @phpstan-impure
+		 */
+		public function synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed;
+
+		/**
 		 * Makes an exclusive lock of a shared one, if nobody else shares it. Nobody can come in between.
 		 *
-		 * @return int|null the new fence; null: others share the lock, and so do we still
+		 * @return int|null the new fence; null: others share the lock, and so do we still; or we have lost it
 		 * @phpstan-return int<1, max>|null
 		 * @psalm-return int<1, max>|null
-		 * @throws RedisLockError if this object does not hold a shared lock
+		 * @throws RedisLockError if this object has not acquired a shared lock, or has released it
 		 * @throws FailureException if Redis could not serve the call
 		 * @phpstan-impure
 		 */
@@ -249,7 +266,7 @@ if (!interface_exists(ReadWriteMutex::class, false)) {
 		 * @return int|null the new fence; null: we no longer owned the lock
 		 * @phpstan-return int<1, max>|null
 		 * @psalm-return int<1, max>|null
-		 * @throws RedisLockError if this object does not hold the exclusive lock
+		 * @throws RedisLockError if this object has not acquired the exclusive lock, or has released it
 		 * @throws FailureException if Redis could not serve the call
 		 * @phpstan-impure
 		 */

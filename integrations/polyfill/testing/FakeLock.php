@@ -133,7 +133,18 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 	public function synchronized(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0): mixed
 	{
 		Check::grace($grace);
-		if ($this->take('synchronized', $wait, null, $this->weight) === null) {
+		return $this->synchronize('synchronized', $callback, $wait, $this->weight);
+	}
+
+	public function synchronizedRead(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0): mixed
+	{
+		Check::grace($grace);
+		return $this->synchronize('synchronizedRead', $callback, $wait, 1);
+	}
+
+	private function synchronize(string $method, callable $callback, float|bool $wait, int $permits): mixed
+	{
+		if ($this->take($method, $wait, null, $permits) === null) {
 			throw new NotAcquiredException("Lock \"$this->name\": somebody else held it until the end of the wait");
 		}
 		try {
@@ -211,6 +222,9 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 
 	private function turn(string $method, string $from, int $permits): ?int
 	{
+		if (!$this->isHeld() && !$this->isGivenUp && $this->fence !== null) {
+			return null;
+		}
 		if (!$this->isHeld() || $this->owned['permits'] === $permits) {
 			throw new RedisLockError("RedisLock::$method(): this object does not hold the $from lock");
 		}

@@ -330,6 +330,10 @@ final class FakeClientTest extends TestCase
 		$writer->release();
 		$writer->acquire(0.0, '7');
 		$this->assertNotNull($writer->downgrade());
+		$this->assertSame([true, null], $one->synchronizedRead(fn () => [$one->isHeld(), $two->acquire()]));
+		$this->assertNotNull($writer->upgrade());
+		$client->forceRelease('a');
+		$this->assertSame([false, null], [$writer->renew(), $writer->downgrade()]);
 	}
 
 	#[DataProvider('kinds')]

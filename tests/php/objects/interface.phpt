@@ -42,7 +42,8 @@ foreach (['RedisLock' => 'ReadWriteMutex', 'RedisLock\Semaphore' => 'CountingSem
 	same([true, $methods], [is_a($class, "RedisLock\\$name", true), $shape("RedisLock\\$name")], "$name has all of $class");
 }
 $lock = ['__construct(string $name, float $ttl = 30.0, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0)', ...$guarded,
-	'acquireRead(float $wait = 0.0): ?int', 'downgrade(): ?int', 'metrics(): string', 'stats(): array', 'upgrade(): ?int'];
+	'acquireRead(float $wait = 0.0): ?int', 'downgrade(): ?int', 'metrics(): string', 'stats(): array', 'upgrade(): ?int',
+	'synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed'];
 sort($lock);
 same($lock, $shape('RedisLock'), 'RedisLock');
 $factory = [

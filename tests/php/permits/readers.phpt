@@ -1,0 +1,40 @@
+--TEST--
+synchronizedRead() runs a callback as a reader; upgrade() and downgrade() of a lost lock return null
+--EXTENSIONS--
+redislock
+--SKIPIF--
+<?php require __DIR__ . '/../include/skipif.inc'; ?>
+--FILE--
+<?php
+require __DIR__ . '/permits.inc';
+
+$client = client();
+[$lock, $other] = [$client->lock('job', 60.0), $client->lock('job', 60.0)];
+$seen = $lock->synchronizedRead(fn (int $fence, RedisLock $given) => [
+	$fence === $lock->fence(), $given === $lock, $other->acquire(), $other->synchronizedRead(fn () => 'read'),
+], wait: 1.0, grace: INF);
+same([true, true, null, 'read'], $seen, 'admits readers and excludes writers');
+throws(DomainException::class, fn () => $lock->synchronizedRead(fn () => throw new DomainException()), 'rethrows');
+check($other->acquire() > 0, 'releases either way');
+throws(RedisLock\NotAcquiredException::class, fn () => $lock->synchronizedRead(fn () => 1), 'a writer excludes it');
+throws(RedisLock\RedisLockError::class, fn () => $other->synchronizedRead(fn () => 1), 'held', 'synchronizedRead');
+$other->release();
+$lose = fn () => $client->forceRelease('job');
+throws(RedisLock\LostException::class, fn () => $lock->synchronizedRead($lose), 'reports a loss');
+throws(ValueError::class, fn () => $lock->synchronizedRead(fn () => 1, grace: -1.0), 'checks the grace time');
+
+foreach (['downgrade' => 'write', 'upgrade' => 'read'] as $method => $wants) {
+	take($lock, $wants, 30.0);
+	$lose();
+	same([false, null], [$lock->renew(), $lock->$method()], "$method() after a known loss");
+	$short = $client->lock($method, 0.2);
+	take($short, $wants, 30.0);
+	wait_until(fn () => !$short->isHeld(), 'the lease ends');
+	same(null, $short->$method(), "$method() after the lease");
+	$short->release();
+	throws(RedisLock\RedisLockError::class, $short->$method(...), "$method() after release()");
+}
+done();
+?>
+--EXPECT--
+13 checks passed
