@@ -173,6 +173,7 @@ See CHANGELOG.md.
   <file name="src/core/queue/rl_wait.h" role="src"/>
   <file name="src/core/queue/rl_wait_private.h" role="src"/>
   <file name="src/core/queue/wait.c" role="src"/>
+  <file name="src/core/queue/wait_cancel.c" role="src"/>
   <file name="src/core/queue/wait_place.c" role="src"/>
   <file name="src/core/queue/wait_poke.c" role="src"/>
   <file name="src/core/resp/command.c" role="src"/>
@@ -193,15 +194,20 @@ See CHANGELOG.md.
   <file name="src/lua/force_release.lua" role="src"/>
   <file name="src/lua/inspect.lua" role="src"/>
   <file name="src/lua/leave.lua" role="src"/>
+  <file name="src/lua/lib/admit.lua" role="src"/>
   <file name="src/lua/lib/clock.lua" role="src"/>
-  <file name="src/lua/lib/door.lua" role="src"/>
+  <file name="src/lua/lib/enqueue.lua" role="src"/>
   <file name="src/lua/lib/grant_fence.lua" role="src"/>
   <file name="src/lua/lib/hand_over.lua" role="src"/>
-  <file name="src/lua/lib/invite.lua" role="src"/>
+  <file name="src/lua/lib/has_queue.lua" role="src"/>
+  <file name="src/lua/lib/holders.lua" role="src"/>
   <file name="src/lua/lib/new_fence.lua" role="src"/>
   <file name="src/lua/lib/node_ready.lua" role="src"/>
   <file name="src/lua/lib/node_time.lua" role="src"/>
+  <file name="src/lua/lib/notify.lua" role="src"/>
   <file name="src/lua/lib/permits.lua" role="src"/>
+  <file name="src/lua/lib/proxies.lua" role="src"/>
+  <file name="src/lua/lib/queue.lua" role="src"/>
   <file name="src/lua/lib/replicate.lua" role="src"/>
   <file name="src/lua/lib/reservation_left.lua" role="src"/>
   <file name="src/lua/lib/reserve.lua" role="src"/>
@@ -417,6 +423,7 @@ See CHANGELOG.md.
   <file name="tests/php/include/fault_proxy.php" role="test"/>
   <file name="tests/php/include/process.inc" role="test"/>
   <file name="tests/php/include/resp.inc" role="test"/>
+  <file name="tests/php/include/scripted_lock.inc" role="test"/>
   <file name="tests/php/include/sentinel.inc" role="test"/>
   <file name="tests/php/include/server.inc" role="test"/>
   <file name="tests/php/include/shared.inc" role="test"/>
@@ -475,9 +482,15 @@ See CHANGELOG.md.
   <file name="tests/php/permits/clock.phpt" role="test"/>
   <file name="tests/php/permits/cluster.phpt" role="test"/>
   <file name="tests/php/permits/gone.phpt" role="test"/>
+  <file name="tests/php/permits/growth.phpt" role="test"/>
+  <file name="tests/php/permits/history.inc" role="test"/>
+  <file name="tests/php/permits/model.inc" role="test"/>
+  <file name="tests/php/permits/model.phpt" role="test"/>
   <file name="tests/php/permits/order.phpt" role="test"/>
   <file name="tests/php/permits/permits.inc" role="test"/>
   <file name="tests/php/permits/process.phpt" role="test"/>
+  <file name="tests/php/permits/queue.phpt" role="test"/>
+  <file name="tests/php/permits/readers.phpt" role="test"/>
   <file name="tests/php/permits/referee.phpt" role="test"/>
   <file name="tests/php/permits/refused.phpt" role="test"/>
   <file name="tests/php/permits/semaphore.phpt" role="test"/>

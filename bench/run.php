@@ -8,6 +8,7 @@ require __DIR__ . '/../tests/php/quorum/quorum.inc';
 require __DIR__ . '/../tests/php/tls/tls.inc';
 require __DIR__ . '/chart.php';
 require __DIR__ . '/batches.php';
+require __DIR__ . '/permits.php';
 
 /** What people write => who does it, by the names of worker.php, the others first => what the tables call them. */
 const SAME_LINES = [
@@ -255,6 +256,10 @@ function measure_waiting(): void
 	}
 	table($rows);
 	measure_permits();
+	if (count(OPTIONS['ours']) > 1) {
+		measure_permit_builds(OPTIONS['ours'], OPTIONS['rounds']);
+	}
+	measure_queue_growth();
 }
 
 /** Everybody wants one of five permits again as soon as it has given one back. */

@@ -13,6 +13,7 @@
 --       the fence, as text: granted
 --       {1, fence, microseconds}: granted, and the fence is ahead of the server's clock by that much
 --       {0, milliseconds}: held, with what is left of the lease; -1: the lock has no time to live
+--       {0, milliseconds, 1}: the same, and the caller has to get a ticket from permit_acquire before it waits
 --       {2}: reserved for a waiter. Nothing was done: only the wake list shows whether that waiter is coming
 --
 -- Each key, argument and table costs the server time, so callers omit defaults and the usual answer is plain text.
@@ -37,6 +38,7 @@ end
 --include lib/new_fence.lua
 --include lib/take_back.lua
 --include lib/reservation_left.lua
+--include lib/has_queue.lua
 
 local function granted(fence, ahead)
 	return ahead and {1, fence, ahead} or fence
@@ -109,7 +111,11 @@ if reserved then
 	end
 end
 
+local left = reserved and reservation_left(KEYS[1]) or redis.call('PTTL', KEYS[1])
 if (ARGV[4] or '0') ~= '0' then
+	if string.sub(holder, 1, 7) == 'shared:' or has_queue(KEYS[4]) then
+		return {0, left, 1}
+	end
 	redis.pcall('SET', KEYS[4], '1', 'PX', ARGV[4])
 end
-return {0, reserved and reservation_left(KEYS[1]) or redis.call('PTTL', KEYS[1])}
+return {0, left}

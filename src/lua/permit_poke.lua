@@ -1,45 +1,19 @@
--- permit_poke: one who waits for permits says so, about once a second, and looks whether there is one without a release.
--- KEYS  lock, fence, wake list, wait flag, holders, board, seats
--- ARGV  1 how long to raise the wait flag, in ms   2 limit; 0: none   3 weight
---       4 1: waits on the board and the wake list, 0: on the wake list only
--- Answers {0, ms until something may change by itself}; {1, what is left of the reservation in ms}.
---include lib/clock.lua
---include lib/door.lua
---include lib/invite.lua
---include lib/hand_over.lua
---include lib/reservation_left.lua
+-- permit_poke: a waiter refreshes its entry in the queue, or leaves it. Admits whoever fits by now.
+--
+-- KEYS  as for permit_acquire
+-- ARGV  1 ticket   2 weight   3 limit   4 only to leave: the hand-over that woke the caller, or ""
+-- Answers {0, ms until something may change without a release}; {1, 0}: the caller has a reservation.
+--include lib/admit.lua
 
-local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)
-local limit = tonumber(ARGV[2])
-local text, now = clock()
-local ms = math.floor(now / 1000)
-local signs = read_signs(wait, now)
-if ARGV[4] == '0' then
-	signs = add_heavy(signs, now, limit, tonumber(ARGV[3]), seats)
-elseif redis.call('PEXPIRE', seats, ARGV[1]) == 0 then
-	redis.call('SET', seats, 1, 'PX', ARGV[1])
+local caller = entry_of(table.concat(ARGV, ' ', 1, 3))
+local handoff, reservation = reservation_of(caller.ticket, 0), reservation_of(caller.ticket, caller.weight)
+drop_expired_holders()
+if ARGV[4] then
+	remove_holder(state == handoff and handoff or reservation, caller.weight)
+elseif state == handoff or used > 0 and redis.call('ZSCORE', holders, reservation) then
+	return {1, 0}
 end
-write_signs(wait, signs, ARGV[1])
-local state = redis.call('GET', lock)
-if not state then
-	reserve(lock, fence_key, wake)
-	return {1, 500}
-end
-if string.sub(state, 1, 8) == 'handoff:' then
-	return {1, reservation_left(lock)}
-end
-if string.sub(state, 1, 7) ~= 'shared:' then
-	return {0, redis.call('PTTL', lock)}
-end
-redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. ms)
-local used = count_holders(holders, board, seats)
-if used == 0 then
-	hand_over(lock, fence_key, wake, wait)
-	return {1, 500}
-end
-if is_closed(signs, state, now) then
-	call_heavy(KEYS, signs, state, used, now)
-else
-	invite(lock, holders, board, seats, limit > 0 and limit - used or 1000, now, 0)
-end
-return {0, math.max(redis.call('ZRANGE', holders, 0, 0, 'WITHSCORES')[2] - ms, 0)}
+dequeue(caller.member)
+drop_expired_tickets()
+read_queue(caller.limit, state and ARGV[4])
+return {0, write_queue(admit(not ARGV[4] and caller or nil, reserve_for))}

@@ -25,6 +25,7 @@ end
 if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then
 	replicate(KEYS[1])
 end
+redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', '(' .. ms)
 for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do
 	redis.call('ZADD', KEYS[2], 'GT', ms + ARGV[2], permit)
 end

@@ -7,8 +7,12 @@
 --       {1, milliseconds}: reserved for a waiter, with what is left of the reservation
 --include lib/reserve.lua
 --include lib/reservation_left.lua
+--include lib/has_queue.lua
+--include lib/clock.lua
 
-local raised = redis.pcall('SET', KEYS[4], '1', 'PX', ARGV[1])
+-- Later writers must still see that there is a queue. A time that does not end in 000 announces this writer.
+local flag = has_queue(KEYS[4]) and string.format('%.0f999 0 01 0 0', string.sub(clock(), 1, -4) - 1) or '1'
+local raised = redis.pcall('SET', KEYS[4], flag, 'PX', ARGV[1])
 -- Full memory does not keep a waiter from waiting. Anything else, such as READONLY, does.
 if raised.err and string.sub(raised.err, 1, 3) ~= 'OOM' then
 	return raised

@@ -25,7 +25,7 @@ final class Keys
 		return new self($prefix . $name);
 	}
 
-	/** @param string $kind fence, wake, wait, attach, holders, board or seats */
+	/** @param string $kind fence, wake, wait, attach, holders, queue or deadlines */
 	public function beside(string $kind): string
 	{
 		// The hash tag of a cluster: between the first "{" and the next "}", if there is anything.
@@ -37,7 +37,7 @@ final class Keys
 	/** In the order in which the scripts want them. @return list<string> */
 	public function all(bool $permits): array
 	{
-		$kinds = ['fence', 'wake', 'wait', ...($permits ? ['holders', 'board', 'seats'] : [])];
+		$kinds = ['fence', 'wake', 'wait', ...($permits ? ['holders', 'queue', 'deadlines'] : [])];
 		return [$this->lock, ...array_map($this->beside(...), $kinds)];
 	}
 }

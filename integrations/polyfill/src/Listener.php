@@ -10,7 +10,7 @@ use RedisLock\UncertainException;
  *
  * phpredis cannot send a command without waiting for its answer. But when its read timeout is over the BLPOP goes on in the
  * server, and the next command gets its answer. So a waiter can do something else from time to time and keeps its place.
- * Predis closes the connection then. So there BLPOP itself ends, and the waiter goes to the end of the queue each time.
+ * Predis closes the connection then. So there BLPOP itself ends, and a waiter without a ticket loses its place each time.
  *
  * @internal
  */
@@ -22,11 +22,11 @@ final class Listener
 	/** @var list<string> */
 	private array $command;
 
-	public function __construct(private readonly Server $server, Keys $keys, bool $onBoard, private readonly float $longest)
+	public function __construct(private readonly Server $server, Keys $keys, string $ticket, private readonly float $longest)
 	{
 		$wake = $keys->beside('wake');
-		$this->own = "$wake:" . bin2hex(random_bytes(16));
-		$this->command = ['BLPOP', $this->own, ...($onBoard ? [$keys->beside('board')] : []), $wake];
+		$this->own = "$wake:" . ($ticket !== '' ? $ticket : bin2hex(random_bytes(16)));
+		$this->command = ['BLPOP', $this->own, $wake];
 		$this->connection = $server->connect(2.0);
 	}
 

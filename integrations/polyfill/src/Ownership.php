@@ -131,8 +131,8 @@ trait Ownership
 	{
 		$token = $chosen ?? bin2hex(random_bytes(16));
 		$arguments = [$token, $this->lease, $this->retention()];
-		$arguments = $this->weight > 0
-			? [...$arguments, $this->limit, $this->weight, $sign, $turn->called, $turn->since, ...($attached === null ? [] : [$attached])]
+		$arguments = $turn->usesQueue()
+			? [...$arguments, $this->limit, $this->weight, $sign, $turn->called, $turn->ticket, ...($attached === null ? [] : [$attached])]
 			: [...$arguments, $sign, $turn->called];
 		$earlier = $this->unanswered;
 		if ($chosen === null) {
@@ -141,8 +141,8 @@ trait Ownership
 		$sent = Call::now();
 		try {
 			$answer = $this->place->server->script(
-				$this->weight > 0 ? 'permit_acquire' : 'acquire',
-				$this->keys->all($this->weight > 0),
+				$turn->usesQueue() ? 'permit_acquire' : 'acquire',
+				$this->keys->all($turn->usesQueue()),
 				[...$arguments, ...$earlier],
 			);
 		} catch (\Throwable $problem) {
@@ -296,7 +296,7 @@ trait Ownership
 	{
 		$fence = $this->isChosen && $token === $this->token?->getValue() ? [$this->fence] : [];
 		return $this->weight > 0
-			? $server->script('permit_release', $this->keys->all(true), [$token, $this->weight])
+			? $server->script('permit_release', $this->keys->all(true), [$token, $this->weight, $this->limit])
 			: $server->script('release', $this->keys->all(false), [$token, ...$fence]);
 	}
 

@@ -19,9 +19,10 @@ final class Turn
 
 	/** What woke us: the scripts keep the lock, or permits, for whoever names it. */
 	public string $called = '';
-	/** Since when we wait for permits, by the clock of the server. */
-	public string $since = '';
-	private int $onBoard = 0;
+	/** Our place among waiters for permits. Empty: none. */
+	public string $ticket = '';
+	/** A writer has met permits or their queue, and joins that with its next try. */
+	private bool $needsTicket = false;
 	private ?Listener $listener = null;
 
 	/** @param int $weight how many permits we want; 0: the whole lock */
@@ -29,29 +30,40 @@ final class Turn
 	{
 	}
 
+	/** Whether the next try goes to permit_acquire. */
+	public function usesQueue(): bool
+	{
+		return $this->weight > 0 || $this->needsTicket || $this->ticket !== '';
+	}
+
 	/**
 	 * Returns when it is worth while to try again, or at the end of the wait.
 	 *
-	 * @param array{int, int, 2?: string, 3?: int} $answer of acquire or permit_acquire, which did not get the lock
+	 * @param array{int, int, 2?: string|int} $answer of acquire or permit_acquire, which did not get the lock
 	 */
 	public function await(Call $call, array $answer): void
 	{
-		[, $left, $this->since, $onBoard] = $answer + [2 => '', 3 => 0];
+		[, $left, $ticket] = $answer + [2 => ''];
 		$this->called = '';
+		// A writer that is blocked already came before the queue, and keeps that place.
+		$this->needsTicket = $ticket === 1 && $this->listener === null;
+		if ($this->needsTicket) {
+			return;
+		}
+		$this->ticket = is_string($ticket) ? $ticket : '';
 		$isReserved = 0;
 		try {
-			if ($onBoard !== $this->onBoard) {
-				$this->leave();
-				$this->onBoard = $onBoard;
-			}
 			for (;;) {
 				// A little after the end of the lease that keeps us out, and not all waiters at once.
 				$end = $left < 0 ? INF : ($left + random_int(2, 22)) / 1000;
-				$this->listener ??= new Listener($this->server, $this->keys, $this->onBoard === 1, $call->left());
+				$this->listener ??= new Listener($this->server, $this->keys, $this->ticket, $call->left());
 				$this->take($this->listener->listen(max(0.001, min(1.0, $call->left(), $end))));
 				$process = getmypid();
 				Call::handleSignals();
-				$process === getmypid() || throw new UncertainException('a signal handler has forked, and the listener is that of the parent');
+				if ($process !== getmypid()) {
+					$this->ticket = '';
+					throw new UncertainException('a signal handler has forked, and the listener is that of the parent');
+				}
 				if ($this->called !== '' || $isReserved === 1) {
 					return;
 				}
@@ -72,8 +84,8 @@ final class Turn
 	/** @return array{int, int} 1: it is reserved for somebody; for how many milliseconds nothing will change */
 	private function poke(): array
 	{
-		return $this->weight > 0
-			? $this->server->script('permit_poke', $this->keys->all(true), [self::SIGN, $this->limit, $this->weight, $this->onBoard])
+		return $this->ticket !== ''
+			? $this->server->script('permit_poke', $this->keys->all(true), [$this->ticket, $this->weight, $this->limit])
 			: $this->server->script('poke', $this->keys->all(false), [self::SIGN]);
 	}
 
@@ -84,10 +96,10 @@ final class Turn
 			return;
 		}
 		$this->listener = null;
-		$isPermit = str_contains($woken[1], '*') || $woken[0] !== $this->keys->beside('wake');
+		$isPermit = str_contains($woken[1], '*');
 		$this->called = ($isPermit ? '~' : 'handoff:') . $woken[1];
-		if ($isPermit && $this->weight === 0) {
-			// We want the whole lock, and stood before somebody who wants permits.
+		if ($isPermit) {
+			// These permits are for a waiter of version 1.0.
 			$this->passOn();
 		}
 	}
@@ -97,7 +109,9 @@ final class Turn
 	{
 		try {
 			$this->leave();
-			$this->passOn();
+			$this->ticket === ''
+				? $this->passOn()
+				: $this->server->script('permit_poke', $this->keys->all(true), [$this->ticket, $this->weight, $this->limit, $this->called]);
 		} catch (FailureException) {
 			// What is kept for us is kept for half a second.
 		}
@@ -109,7 +123,7 @@ final class Turn
 		if ($this->called !== '') {
 			$count = (int) (explode('*', $this->called)[1] ?? 1);
 			$this->called[0] === '~'
-				? $this->server->script('permit_release', $this->keys->all(true), [$this->called, $count])
+				? $this->server->script('permit_release', $this->keys->all(true), [$this->called, $count, $this->limit])
 				: $this->server->script('release', $this->keys->all(false), [$this->called]);
 			$this->called = '';
 		}
@@ -119,8 +133,7 @@ final class Turn
 	private function leave(): void
 	{
 		if ($this->listener !== null) {
-			$sign = $this->weight === 0 ? 'exclusive' : ($this->onBoard === 1 ? '' : 'heavy');
-			$this->server->script('leave', [$this->listener->own, $this->keys->beside('wait')], [$sign]);
+			$this->server->script('leave', [$this->listener->own], []);
 			$this->take($this->listener->listen(0.02));
 			$this->listener = null;
 		}

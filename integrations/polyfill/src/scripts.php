@@ -58,6 +58,10 @@ left = 500
 end
 return left
 end
+local function has_queue(wait_key)
+local flag = redis.pcall('GET', wait_key)
+return type(flag) == 'string' and string.find(flag, '^%d+ 0 01 ')
+end
 local function granted(fence, ahead)
 return ahead and {1, fence, ahead} or fence
 end
@@ -120,10 +124,14 @@ end
 return granted(fence, ahead)
 end
 end
+local left = reserved and reservation_left(KEYS[1]) or redis.call('PTTL', KEYS[1])
 if (ARGV[4] or '0') ~= '0' then
+if string.sub(holder, 1, 7) == 'shared:' or has_queue(KEYS[4]) then
+return {0, left, 1}
+end
 redis.pcall('SET', KEYS[4], '1', 'PX', ARGV[4])
 end
-return {0, reserved and reservation_left(KEYS[1]) or redis.call('PTTL', KEYS[1])}
+return {0, left}
 LUA,
 'attach' => <<<'LUA'
 local function settle_fence(key, retention, now, stored)
@@ -213,8 +221,19 @@ return false
 end
 return true
 end
+local function notify(list, item)
+redis.pcall('RPUSH', list, item)
+redis.pcall('PEXPIRE', list, '500')
+end
 local function hand_over(lock, fence_key, wake_key, wait_key)
-if redis.call('EXISTS', wait_key) == 0 or not reserve(lock, fence_key, wake_key) then
+local flag = redis.pcall('GET', wait_key)
+local rest, ticket = string.match(type(flag) == 'string' and flag or '', '^(%d+000 0 01 0 )([1-9]%d+)$')
+if ticket then
+redis.call('DEL', wake_key)
+redis.call('SET', lock, 'handoff:' .. ticket, 'PX', 500)
+redis.call('SET', wait_key, rest .. '0', 'KEEPTTL')
+notify(wake_key .. ':' .. ticket, ticket)
+elseif not flag or not reserve(lock, fence_key, wake_key) then
 redis.call('DEL', lock)
 end
 end
@@ -300,15 +319,6 @@ LUA,
 'leave' => <<<'LUA'
 redis.call('LPUSH', KEYS[1], 'leave')
 redis.call('PEXPIRE', KEYS[1], 500)
-local signs = ARGV[1] ~= '' and redis.call('GET', KEYS[2])
-if signs then
-if ARGV[1] == 'heavy' then
-signs = string.gsub(signs, '^(%d+) %d+', '%1 0')
-else
-signs = signs == '1' and '0 0 0 0 0' or string.gsub(signs, '^%d+', '0')
-end
-redis.call('SET', KEYS[2], signs, 'KEEPTTL')
-end
 return {1}
 LUA,
 'permit_acquire' => <<<'LUA'
@@ -316,36 +326,6 @@ local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
 return now, tonumber(now)
-end
-local function read_signs(wait, now)
-local text = redis.call('GET', wait)
-if not text then
-return nil
-end
-if text == '1' then
-return {exclusive = now - (2500 - redis.call('PTTL', wait)) * 1000, heavy = 0, room = 0, need = 0, ahead = 0}
-end
-local exclusive, heavy, room, need, ahead = string.match(text, '^(%d+) (%d+) (%d+) (%d+) (%d+)$')
-return {exclusive = tonumber(exclusive) or 0, heavy = tonumber(heavy) or 0, room = tonumber(room) or 0,
-need = tonumber(need) or 0, ahead = tonumber(ahead) or 0}
-end
-local function write_signs(wait, signs, last)
-signs = signs or {exclusive = 0, heavy = 0, room = 0, need = 0, ahead = 0}
-redis.call('SET', wait, string.format('%.0f %.0f %d %d %d', signs.exclusive, signs.heavy, signs.room, signs.need, signs.ahead),
-'PX', last)
-end
-local function add_heavy(signs, now, limit, weight, seats)
-local others = signs and signs.heavy > now - 1500000
-return {exclusive = signs and signs.exclusive or 0, heavy = now,
-room = math.min(others and signs.room or limit, limit - weight), need = math.max(others and signs.need or 1, weight),
-ahead = others and signs.ahead or tonumber(redis.call('GET', seats) or '0')}
-end
-local function keeps_out(sign, state, now)
-local since = tonumber(string.sub(state, 8))
-return sign > now - 1500000 and sign <= now and (sign > since or since > now)
-end
-local function is_closed(signs, state, now)
-return signs ~= nil and (keeps_out(signs.exclusive, state, now) or keeps_out(signs.heavy, state, now))
 end
 local function permits(token, weight)
 if weight == 1 then
@@ -361,73 +341,49 @@ local function has_permits(holders, token, weight, ms)
 local ends = redis.call('ZSCORE', holders, weight == 1 and token or token .. ':' .. weight)
 return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token .. ':' .. weight + 1)
 end
-local function withdraw(holders, board, seats)
-local ids = redis.call('LRANGE', board, 0, -1)
-if #ids > 0 then
-for i = 1, #ids do
-ids[i] = '~' .. ids[i]
+local lock, fence_key, wake, wait, holders, queue, deadlines = unpack(KEYS)
+holders = holders or KEYS[2]
+local now_text, now = clock()
+local ms = math.floor(now / 1000)
+local state, used = redis.call('GET', lock), 0
+local function reservation_of(ticket, weight)
+return weight > 0 and '~' .. ticket .. '*' .. weight or 'handoff:' .. ticket
 end
-redis.call('ZREM', holders, unpack(ids))
-redis.call('DEL', board)
-redis.call('SET', seats, math.min(#ids, 8), 'PX', 2500)
+local function drop_expired_holders()
+local shared = state and string.sub(state, 1, 7) == 'shared:'
+local count = shared and redis.call('ZCARD', holders)
+local expired = redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. string.sub(now_text, 1, -4))
+if shared then
+used = count - expired
+state = used > 0 and state
 end
 end
-local function count_holders(holders, board, seats)
-local used = redis.call('ZCARD', holders)
-if used > 0 and used <= redis.call('LLEN', board) then
-withdraw(holders, board, seats)
-used = redis.call('ZCARD', holders)
+local function remove_holder(token, weight)
+local removed = used > 0 and weight > 0 and redis.call('ZREM', holders, permits(token, weight)) or 0
+if removed == 0 and (used > 0 or state ~= token) then
+return false
 end
-return used
+used = used - removed
+state = used > 0 and state
+return true
 end
-local function reserve_permits(lock, holders, list, ids, now, weight)
-local entries, ends = {}, math.floor(now / 1000) + 500
-for _, id in ipairs(ids) do
-for _, permit in ipairs({permits('~' .. id, weight)}) do
-entries[#entries + 1], entries[#entries + 2] = ends, permit
+local function add_holder(token, weight, lease)
+if used == 0 then
+redis.call('DEL', holders, wake)
+state = weight > 0 and 'shared:0' or token
 end
+if weight > 0 then
+local entries, ends = {}, string.format('%.0f', ms + lease)
+for i, permit in ipairs({permits(token, weight)}) do
+entries[2 * i - 1], entries[2 * i] = ends, permit
 end
 redis.call('ZADD', holders, unpack(entries))
-redis.call('PEXPIRE', holders, 500, 'GT')
-redis.call('PEXPIRE', lock, 500, 'GT')
-redis.call('RPUSH', list, unpack(ids))
-redis.call('PEXPIRE', list, 500)
 end
-local function invite(lock, holders, board, seats, free, now, self)
-local waiting = tonumber(redis.call('GET', seats) or '0')
-if waiting == 0 then
-return
+if used == 0 or redis.call('PTTL', lock) <= tonumber(lease) then
+redis.call('SET', lock, state, 'PX', lease)
+redis.call('PEXPIRE', holders, lease)
 end
-local count = math.max(math.min(free, waiting - self, 1000), 0)
-if count > 0 then
-local ids = {}
-for i = 1, count do
-ids[i] = string.format('%.0f.%d', now, i)
-end
-reserve_permits(lock, holders, board, ids, now, 1)
-end
-waiting = waiting - self - count
-if waiting > 0 then
-redis.call('SET', seats, waiting, 'KEEPTTL')
-else
-redis.call('DEL', seats)
-end
-end
-local function call_heavy(keys, signs, state, used, now)
-local lock, _, wake, wait, holders, board, seats = unpack(keys)
-if signs.need == 0 or keeps_out(signs.exclusive, state, now) then
-return
-end
-if used <= signs.room then
-reserve_permits(lock, holders, wake, {string.format('%.0f*%d', now, signs.need)}, now, signs.need)
-return
-end
-local count = math.min(signs.room + signs.need - used, signs.ahead)
-if count > 0 then
-signs.ahead = signs.ahead - count
-write_signs(wait, signs, math.max(redis.call('PTTL', wait), 1))
-invite(lock, holders, board, seats, count, now, 0)
-end
+used = used + weight
 end
 local function settle_fence(key, retention, now, stored)
 if not stored then
@@ -450,281 +406,161 @@ end
 redis.call('SET', key, stored, 'PX', retention)
 return nil, redis.error_reply('FENCE the stored fence is not a whole number from 1 to 9007199254740990')
 end
-local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)
-local token, lease, limit, weight, called = ARGV[1], ARGV[2], tonumber(ARGV[4]), tonumber(ARGV[5]), ARGV[7]
-local text, now = clock()
-local ms = math.floor(now / 1000)
-local takes_over = ARGV[6] == 'attach'
-if takes_over then
-ARGV[6] = '0'
-local there = false
-for i = 9, string.sub(redis.call('GET', lock) or '', 1, 7) == 'shared:' and #ARGV or 0 do
-there = there or has_permits(holders, ARGV[i], weight, ms)
+local limit, weight, mode, ticket = tonumber(ARGV[4]), tonumber(ARGV[5]), ARGV[6], ARGV[8]
+local fence, problem
+local function grant()
+local stored = redis.call('GET', fence_key)
+local set = redis.pcall('SET', fence_key, now_text, 'PX', ARGV[3])
+fence, problem = settle_fence(fence_key, ARGV[3], now_text, set.err and set or stored)
+if fence then
+add_holder(ARGV[1], weight, ARGV[2])
 end
-if not there then
-redis.call('PEXPIRE', lock, 0, 'GT')
-return {0, 0, text, 1}
+return fence or problem
 end
+if weight == 0 and ticket == '' and type(redis.pcall('ZCARD', queue)) == 'table' then
+redis.call('SET', wait, '1', 'PX', 2500)
+return {0, state and redis.call('PTTL', lock) or 0, ''}
 end
-local state = redis.pcall('SET', lock, 'shared:0', 'NX', 'PX', lease, 'GET')
-if type(state) == 'table' then
-local problem = state
-state = string.sub(problem.err, 1, 3) == 'OOM' and redis.call('GET', lock)
-if not state then
-return problem
+if state or mode == 'attach' then
+drop_expired_holders()
 end
-redis.call('PEXPIRE', lock, 0, 'GT')
-end
-local signs = read_signs(wait, now)
-local opens, invited, open, used = not state, false, true, 0
-if state and string.sub(state, 1, 8) == 'handoff:' then
-local since = state == called and ARGV[8] or redis.call('LLEN', wake) > 0 and text
-if since then
-opens = true
-if state ~= called then
-redis.call('DEL', wake)
-end
-state = 'shared:' .. since
-redis.call('SET', lock, state, 'PX', lease)
-end
-end
-local fits = opens
-if opens then
-redis.call('DEL', holders, board)
-elseif string.sub(state, 1, 7) == 'shared:' then
-if string.sub(called, 1, 1) == '~' then
-local reserved = string.match(called, '%*(%d+)$')
-invited = redis.call('ZREM', holders, permits(called, tonumber(reserved or 1))) > 0
-if invited and reserved then
-state = 'shared:' .. ARGV[8]
-redis.call('SET', lock, state, 'KEEPTTL')
-end
-end
+local ours = ticket ~= '' and weight > 0 and remove_holder(reservation_of(ticket, weight), weight)
 for i = 9, #ARGV do
-invited = redis.call('ZREM', holders, permits(ARGV[i], weight)) > 0 or invited
-end
-open = not is_closed(signs, state, now)
-if limit > 0 then
-redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. ms)
-used = redis.call('ZCARD', holders)
-if open and not invited then
-if used + weight > limit then
-local id = redis.call('LPOP', board)
-while id and redis.call('ZREM', holders, '~' .. id) == 0 do
-id = redis.call('LPOP', board)
-end
-if id then
-redis.call('INCR', seats)
-redis.call('PEXPIRE', seats, 2500)
-if weight > 1 then
-withdraw(holders, board, seats)
-end
-used = redis.call('ZCARD', holders)
-end
-elseif signs then
-invite(lock, holders, board, seats, limit - used, now, 0)
-used = redis.call('ZCARD', holders)
+if weight == 0 or used > 0 and has_permits(holders, ARGV[i], weight, ms) then
+ours = remove_holder(ARGV[i], weight) or ours
 end
 end
+if ours or mode == 'attach' then
+return ours and grant() or {0, 0, ''}
 end
-fits = takes_over or ((invited or open) and (limit == 0 or used + weight <= limit))
+local TICKET_MS = 1400
+local flag, fresh_flag = redis.call('GET', wait), string.sub(now_text, 1, -6) .. '00000 0 01 0 '
+local function enqueue(member, group, deadline)
+redis.call('ZADD', queue, group, member)
+redis.call('ZADD', deadlines, deadline, member)
+redis.call('PEXPIRE', queue, '1400')
+redis.call('PEXPIRE', deadlines, '1400')
 end
-if not fits then
-local left, light = redis.call('PTTL', lock), 1
-if ARGV[6] ~= '0' then
-withdraw(holders, board, seats)
-if weight > 1 or invited then
-signs, light = add_heavy(signs, now, limit, weight, seats), 0
-else
-redis.call('INCR', seats)
-redis.call('PEXPIRE', seats, ARGV[6])
+local fits = not state or weight > 0 and used > 0 and (limit == 0 or used + weight <= limit)
+if fits and not flag then
+return grant()
 end
-write_signs(wait, signs, ARGV[6])
-local first = limit > 0 and redis.call('ZRANGE', holders, 0, 0, 'WITHSCORES')[2]
-left = first and math.max(first - ms, 0) or left
+local wants = ' ' .. ARGV[5] .. ' ' .. ARGV[4]
+if not fits and limit > 0 and used > 0 and ticket == '' and mode ~= '0' and flag == fresh_flag .. '0'
+and string.sub(redis.call('ZRANGE', queue, '-1', '-1')[1] or '', 1, #now_text) < now_text then
+enqueue(now_text .. wants, ARGV[4], ms + TICKET_MS)
+return {0, redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')[2] - ms, now_text}
 end
-return {0, left, text, light}
+local READERS, WRITERS = 0, -1
+local heads, newest, final = {}, 0, nil -- luacheck: ignore 241
+local lapsed = {} -- luacheck: ignore 241
+local function entry_of(member)
+local ticket, weight, limit, kind = string.match(member, '^(%d+) (%d+) (%d+) ?(%d?)$')
+weight, limit, kind = tonumber(weight), tonumber(limit), tonumber(kind)
+local group = kind and WRITERS - kind or weight == 0 and WRITERS or limit
+return {member = member, ticket = ticket, weight = weight, limit = limit, kind = kind, group = group}
 end
-local entries = {}
-for i, permit in ipairs({permits(token, weight)}) do
-entries[2 * i - 1], entries[2 * i] = ms + lease, permit
+local function new_ticket()
+newest = math.max(now, newest + 1)
+return newest == now and now_text or string.format('%.0f', newest)
 end
-local added = redis.pcall('ZADD', holders, unpack(entries))
-if type(added) == 'table' then
-if opens then
-redis.call('DEL', lock)
+local function dequeue(member)
+redis.call('ZREM', queue, member)
+redis.call('ZREM', deadlines, member)
 end
-return added
-end
-if opens then
-redis.call('PEXPIRE', holders, lease)
-else
-redis.call('PEXPIRE', holders, lease, 'GT')
-redis.call('PEXPIRE', lock, lease, 'GT')
-end
-local fence, problem = settle_fence(fence_key, ARGV[3], text, redis.call('SET', fence_key, text, 'PX', ARGV[3], 'GET'))
-if not fence then
-redis.call('ZREM', holders, permits(token, weight))
-if opens then
-redis.call('DEL', lock)
-end
-return problem
-end
-if signs then
-used = used + weight
-if opens or open then
-invite(lock, holders, board, seats, limit > 0 and limit - used or 1000, now, opens and called ~= '' and 1 or 0)
-end
-if limit > 0 and is_closed(signs, state or 'shared:0', now) then
-call_heavy(KEYS, signs, state or 'shared:0', redis.call('ZCARD', holders), now)
+local function drop_expired_tickets()
+local first = redis.call('ZRANGE', deadlines, 0, 0, 'WITHSCORES')
+while first[1] and tonumber(first[2]) < ms do
+local entry = entry_of(first[1])
+lapsed[entry.group] = entry
+dequeue(entry.member)
+first = redis.call('ZRANGE', deadlines, 0, 0, 'WITHSCORES')
 end
 end
-return fence
-LUA,
-'permit_poke' => <<<'LUA'
-local function clock()
-local time = redis.call('TIME')
-local now = time[1] .. string.sub('000000' .. time[2], -6)
-return now, tonumber(now)
-end
-local function read_signs(wait, now)
-local text = redis.call('GET', wait)
-if not text then
-return nil
-end
-if text == '1' then
-return {exclusive = now - (2500 - redis.call('PTTL', wait)) * 1000, heavy = 0, room = 0, need = 0, ahead = 0}
-end
-local exclusive, heavy, room, need, ahead = string.match(text, '^(%d+) (%d+) (%d+) (%d+) (%d+)$')
-return {exclusive = tonumber(exclusive) or 0, heavy = tonumber(heavy) or 0, room = tonumber(room) or 0,
-need = tonumber(need) or 0, ahead = tonumber(ahead) or 0}
-end
-local function write_signs(wait, signs, last)
-signs = signs or {exclusive = 0, heavy = 0, room = 0, need = 0, ahead = 0}
-redis.call('SET', wait, string.format('%.0f %.0f %d %d %d', signs.exclusive, signs.heavy, signs.room, signs.need, signs.ahead),
-'PX', last)
-end
-local function add_heavy(signs, now, limit, weight, seats)
-local others = signs and signs.heavy > now - 1500000
-return {exclusive = signs and signs.exclusive or 0, heavy = now,
-room = math.min(others and signs.room or limit, limit - weight), need = math.max(others and signs.need or 1, weight),
-ahead = others and signs.ahead or tonumber(redis.call('GET', seats) or '0')}
-end
-local function keeps_out(sign, state, now)
-local since = tonumber(string.sub(state, 8))
-return sign > now - 1500000 and sign <= now and (sign > since or since > now)
-end
-local function is_closed(signs, state, now)
-return signs ~= nil and (keeps_out(signs.exclusive, state, now) or keeps_out(signs.heavy, state, now))
-end
-local function permits(token, weight)
-if weight == 1 then
-return token
-end
-local entries = {token}
-for i = 2, weight do
-entries[i] = token .. ':' .. i
-end
-return unpack(entries)
-end
-local function has_permits(holders, token, weight, ms)
-local ends = redis.call('ZSCORE', holders, weight == 1 and token or token .. ':' .. weight)
-return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token .. ':' .. weight + 1)
-end
-local function withdraw(holders, board, seats)
-local ids = redis.call('LRANGE', board, 0, -1)
-if #ids > 0 then
-for i = 1, #ids do
-ids[i] = '~' .. ids[i]
-end
-redis.call('ZREM', holders, unpack(ids))
-redis.call('DEL', board)
-redis.call('SET', seats, math.min(#ids, 8), 'PX', 2500)
-end
-end
-local function count_holders(holders, board, seats)
-local used = redis.call('ZCARD', holders)
-if used > 0 and used <= redis.call('LLEN', board) then
-withdraw(holders, board, seats)
-used = redis.call('ZCARD', holders)
-end
-return used
-end
-local function reserve_permits(lock, holders, list, ids, now, weight)
-local entries, ends = {}, math.floor(now / 1000) + 500
-for _, id in ipairs(ids) do
-for _, permit in ipairs({permits('~' .. id, weight)}) do
-entries[#entries + 1], entries[#entries + 2] = ends, permit
-end
-end
-redis.call('ZADD', holders, unpack(entries))
-redis.call('PEXPIRE', holders, 500, 'GT')
-redis.call('PEXPIRE', lock, 500, 'GT')
-redis.call('RPUSH', list, unpack(ids))
-redis.call('PEXPIRE', list, 500)
-end
-local function invite(lock, holders, board, seats, free, now, self)
-local waiting = tonumber(redis.call('GET', seats) or '0')
-if waiting == 0 then
+local function read_heads()
+local rank, count = '0', nil
+heads = {}
+repeat
+local member = redis.call('ZRANGE', queue, rank, rank)[1]
+if not member then
 return
 end
-local count = math.max(math.min(free, waiting - self, 1000), 0)
-if count > 0 then
-local ids = {}
+local head = entry_of(member)
+head.left = (redis.call('ZSCORE', deadlines, member) or 0) - ms
+if head.left < 0 or head.left > 2 * TICKET_MS then
+drop_expired_tickets()
+dequeue(member)
+return read_heads()
+end
+final = final or entry_of(redis.call('ZRANGE', queue, '-1', '-1')[1])
+local tail, last = final, -1
+if head.group ~= final.group then
+count = count or redis.call('ZCARD', queue)
+local beyond = count
+tail, last = head, tonumber(rank)
+while beyond - last > 1 do
+local middle = math.floor((last + beyond) / 2)
+local entry = entry_of(redis.call('ZRANGE', queue, middle, middle)[1])
+if entry.group == head.group then
+tail, last = entry, middle
+else
+beyond = middle
+end
+end
+end
+heads[head.group], head.first, head.last = head, rank, last
+newest, rank = math.max(newest, tonumber(tail.ticket)), last + 1
+until last == -1
+end
+local function notify(list, item)
+redis.pcall('RPUSH', list, item)
+redis.pcall('PEXPIRE', list, '500')
+end
+local WHOLE_LOCK, SEVERAL_PERMITS, ONE_PERMIT = 1, 2, 3
+local function legacy_key(name)
+return (string.gsub(wake, '}:redislock:wake', '}:redislock:' .. name, 1))
+end
+local function add_proxy(kind, weight, limit, seen, ticket)
+if seen > now - TICKET_MS * 1000 and seen <= now and seen > (used > 0 and tonumber(string.sub(state, 8)) or 0) then
+local entry = heads[WRITERS - kind] or lapsed[WRITERS - kind]
+or entry_of(table.concat({ticket or new_ticket(), weight, limit, kind}, ' '))
+enqueue(entry.member, entry.group, math.floor(seen / 1000) + TICKET_MS)
+final, lapsed[entry.group] = nil, nil
+read_heads()
+end
+end
+local function import_waiters(flag, limit, with_writers)
+local writer, several, room, weight = string.match(flag, '^(%d+) (%d+) (%d+) (%d+)')
+if with_writers and flag == '1' then
+add_proxy(WHOLE_LOCK, 0, 0, now - (2500 - redis.call('PTTL', wait)) * 1000)
+elseif with_writers and writer and string.sub(writer, -3) ~= '000' then
+add_proxy(WHOLE_LOCK, 0, 0, tonumber(writer), room == '01' and '0')
+end
+if room and room ~= '01' then
+add_proxy(SEVERAL_PERMITS, weight, room + weight, tonumber(several))
+end
+if room ~= '01' and tonumber(redis.pcall('GET', legacy_key('seats'))) then
+add_proxy(ONE_PERMIT, 1, limit, now)
+end
+end
+local function reserve_for_proxy(entry)
+if entry.kind ~= ONE_PERMIT then
+local ticket = new_ticket()
+add_holder(reservation_of(ticket, entry.weight), entry.weight, 500)
+return notify(wake, entry.weight > 0 and ticket .. '*' .. entry.weight or ticket)
+end
+local counter, list = legacy_key('seats'), legacy_key('board')
+local waiting = redis.call('LLEN', list) == 0 and tonumber(redis.call('GET', counter)) or 0
+local count = math.min(waiting, entry.limit > 0 and entry.limit - used or 1000)
 for i = 1, count do
-ids[i] = string.format('%.0f.%d', now, i)
+add_holder('~' .. entry.ticket .. '.' .. i, 1, 500)
+notify(list, entry.ticket .. '.' .. i)
 end
-reserve_permits(lock, holders, board, ids, now, 1)
-end
-waiting = waiting - self - count
-if waiting > 0 then
-redis.call('SET', seats, waiting, 'KEEPTTL')
+if waiting > count then
+redis.call('SET', counter, waiting - count, 'KEEPTTL')
+add_proxy(ONE_PERMIT, 1, entry.limit, now)
 else
-redis.call('DEL', seats)
-end
-end
-local function call_heavy(keys, signs, state, used, now)
-local lock, _, wake, wait, holders, board, seats = unpack(keys)
-if signs.need == 0 or keeps_out(signs.exclusive, state, now) then
-return
-end
-if used <= signs.room then
-reserve_permits(lock, holders, wake, {string.format('%.0f*%d', now, signs.need)}, now, signs.need)
-return
-end
-local count = math.min(signs.room + signs.need - used, signs.ahead)
-if count > 0 then
-signs.ahead = signs.ahead - count
-write_signs(wait, signs, math.max(redis.call('PTTL', wait), 1))
-invite(lock, holders, board, seats, count, now, 0)
-end
-end
-local function reserve(lock, fence_key, wake_key)
-local number = redis.pcall('GET', fence_key)
-if type(number) ~= 'string' or #number > 16 then
-number = '0'
-end
-local reserved = redis.pcall('SET', lock, 'handoff:' .. number, 'PX', 500)
-if reserved.err then
-return false
-end
-local pushed = redis.pcall('RPUSH', wake_key, number)
-if type(pushed) ~= 'number' then
-return false
-end
-if pushed > 1 then
-redis.pcall('LTRIM', wake_key, -1, -1)
-end
-local expires = redis.pcall('PEXPIRE', wake_key, 500)
-if type(expires) == 'table' then
-redis.pcall('DEL', wake_key)
-return false
-end
-return true
-end
-local function hand_over(lock, fence_key, wake_key, wait_key)
-if redis.call('EXISTS', wait_key) == 0 or not reserve(lock, fence_key, wake_key) then
-redis.call('DEL', lock)
+redis.call('DEL', counter)
 end
 end
 local function reservation_left(lock)
@@ -735,76 +571,129 @@ left = 500
 end
 return left
 end
-local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)
-local limit = tonumber(ARGV[2])
-local text, now = clock()
-local ms = math.floor(now / 1000)
-local signs = read_signs(wait, now)
-if ARGV[4] == '0' then
-signs = add_heavy(signs, now, limit, tonumber(ARGV[3]), seats)
-elseif redis.call('PEXPIRE', seats, ARGV[1]) == 0 then
-redis.call('SET', seats, 1, 'PX', ARGV[1])
+local owns_flag = flag and string.find(flag, ' 0 01 ', 1, true)
+local function read_queue(limit, woken_for)
+local handed_over = state and string.sub(state, 1, 8) == 'handoff:'
+local claimed = handed_over and state == woken_for
+local no_writers = claimed or handed_over and redis.call('LLEN', wake) > 0 or woken_for and not (state or owns_flag)
+read_heads()
+if handed_over and not no_writers then
+reservation_left(lock)
+elseif no_writers then
+state, owns_flag = false, true
+if heads[WRITERS - WHOLE_LOCK] then
+dequeue(heads[WRITERS - WHOLE_LOCK].member)
+read_heads()
 end
-write_signs(wait, signs, ARGV[1])
-local state = redis.call('GET', lock)
-if not state then
-reserve(lock, fence_key, wake)
-return {1, 500}
 end
-if string.sub(state, 1, 8) == 'handoff:' then
-return {1, reservation_left(lock)}
+if flag and not string.find(flag, '000 0 01 ', 1, true) then
+import_waiters(flag, limit, not no_writers or claimed and flag == '1')
 end
-if string.sub(state, 1, 7) ~= 'shared:' then
-return {0, redis.call('PTTL', lock)}
 end
-redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. ms)
-local used = count_holders(holders, board, seats)
-if used == 0 then
-hand_over(lock, fence_key, wake, wait)
-return {1, 500}
+local function candidates(caller)
+local list, rival = {}, caller and heads[caller.group]
+if caller and not (rival and rival.ticket < caller.ticket) then
+list[1] = caller
 end
-if is_closed(signs, state, now) then
-call_heavy(KEYS, signs, state, used, now)
-else
-invite(lock, holders, board, seats, limit > 0 and limit - used or 1000, now, 0)
+for _, head in pairs(heads) do
+if head ~= rival or head.ticket < caller.ticket then
+list[#list + 1] = head
 end
-return {0, math.max(redis.call('ZRANGE', holders, 0, 0, 'WITHSCORES')[2] - ms, 0)}
+end
+if list[2] then
+table.sort(list, function(a, b) return a.ticket < b.ticket end)
+end
+return list
+end
+local function next_entry(caller)
+local weight = 0
+for _, entry in ipairs(candidates(caller)) do
+if entry.weight == 0 or used == 0 then
+return not state and entry
+end
+weight = math.max(weight, entry.weight)
+if entry.limit == 0 or used + weight <= entry.limit then
+return entry
+end
+end
+end
+local function reserve_for(entry)
+dequeue(entry.member)
+owns_flag = true
+if entry.kind then
+heads[entry.group] = nil
+return reserve_for_proxy(entry)
+end
+add_holder(reservation_of(entry.ticket, entry.weight), entry.weight, 500)
+notify(wake .. ':' .. entry.ticket, entry.ticket)
+end
+local function admit_readers()
+local head = heads[READERS]
+for _, member in ipairs(head and redis.call('ZRANGE', queue, head.first, head.last) or {}) do
+reserve_for(entry_of(member))
+end
+end
+local function admit(caller, grant)
+local entry = next_entry(caller)
+while entry do
+if entry.group == READERS then
+admit_readers()
+elseif entry ~= caller then
+reserve_for(entry)
+end
+if entry == caller or caller and entry.group == READERS and caller.group == READERS then
+grant(caller)
+caller = nil
+end
+read_heads()
+entry = next_entry(caller)
+end
+return caller
+end
+local function write_queue(caller)
+local list = candidates(caller)
+local left = 0
+if caller then
+enqueue(caller.member, caller.group, ms + TICKET_MS)
+left = used > 0 and redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')[2] - ms or redis.call('PTTL', lock)
+end
+for _, entry in ipairs(list) do
+owns_flag = owns_flag or not entry.kind
+left = math.min(left, entry.left or left)
+end
+if list[1] and used == 0 and not list[1].kind then
+redis.call('SET', wait, fresh_flag .. list[1].ticket, 'PX', TICKET_MS)
+elseif owns_flag and list[1] then
+if flag ~= fresh_flag .. '0' then
+redis.call('SET', wait, fresh_flag .. '0', 'PX', '2500')
+end
+elseif owns_flag and flag then
+redis.call('SET', wait, '0 0 0 0 0', 'KEEPTTL')
+end
+if not state and flag then
+reserve_for_proxy({kind = WHOLE_LOCK, weight = 0})
+elseif not state then
+redis.call('DEL', lock)
+end
+return left
+end
+if ticket ~= '' then
+dequeue(ticket .. wants)
+end
+local reserved = ticket ~= '' and remove_holder(reservation_of(ticket, 0), 0)
+read_queue(limit, not reserved and ARGV[7])
+local caller = admit(entry_of((ticket ~= '' and ticket or new_ticket()) .. wants), grant)
+if caller and mode == '0' then
+caller = admit()
+end
+local left = write_queue(caller)
+return fence or problem or {0, left, caller and caller.ticket or ''}
 LUA,
-'permit_release' => <<<'LUA'
+'permit_poke' => <<<'LUA'
 local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
 return now, tonumber(now)
-end
-local function read_signs(wait, now)
-local text = redis.call('GET', wait)
-if not text then
-return nil
-end
-if text == '1' then
-return {exclusive = now - (2500 - redis.call('PTTL', wait)) * 1000, heavy = 0, room = 0, need = 0, ahead = 0}
-end
-local exclusive, heavy, room, need, ahead = string.match(text, '^(%d+) (%d+) (%d+) (%d+) (%d+)$')
-return {exclusive = tonumber(exclusive) or 0, heavy = tonumber(heavy) or 0, room = tonumber(room) or 0,
-need = tonumber(need) or 0, ahead = tonumber(ahead) or 0}
-end
-local function write_signs(wait, signs, last)
-signs = signs or {exclusive = 0, heavy = 0, room = 0, need = 0, ahead = 0}
-redis.call('SET', wait, string.format('%.0f %.0f %d %d %d', signs.exclusive, signs.heavy, signs.room, signs.need, signs.ahead),
-'PX', last)
-end
-local function add_heavy(signs, now, limit, weight, seats)
-local others = signs and signs.heavy > now - 1500000
-return {exclusive = signs and signs.exclusive or 0, heavy = now,
-room = math.min(others and signs.room or limit, limit - weight), need = math.max(others and signs.need or 1, weight),
-ahead = others and signs.ahead or tonumber(redis.call('GET', seats) or '0')}
-end
-local function keeps_out(sign, state, now)
-local since = tonumber(string.sub(state, 8))
-return sign > now - 1500000 and sign <= now and (sign > since or since > now)
-end
-local function is_closed(signs, state, now)
-return signs ~= nil and (keeps_out(signs.exclusive, state, now) or keeps_out(signs.heavy, state, now))
 end
 local function permits(token, weight)
 if weight == 1 then
@@ -820,148 +709,612 @@ local function has_permits(holders, token, weight, ms)
 local ends = redis.call('ZSCORE', holders, weight == 1 and token or token .. ':' .. weight)
 return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token .. ':' .. weight + 1)
 end
-local function withdraw(holders, board, seats)
-local ids = redis.call('LRANGE', board, 0, -1)
-if #ids > 0 then
-for i = 1, #ids do
-ids[i] = '~' .. ids[i]
+local lock, fence_key, wake, wait, holders, queue, deadlines = unpack(KEYS)
+holders = holders or KEYS[2]
+local now_text, now = clock()
+local ms = math.floor(now / 1000)
+local state, used = redis.call('GET', lock), 0
+local function reservation_of(ticket, weight)
+return weight > 0 and '~' .. ticket .. '*' .. weight or 'handoff:' .. ticket
 end
-redis.call('ZREM', holders, unpack(ids))
-redis.call('DEL', board)
-redis.call('SET', seats, math.min(#ids, 8), 'PX', 2500)
-end
-end
-local function count_holders(holders, board, seats)
-local used = redis.call('ZCARD', holders)
-if used > 0 and used <= redis.call('LLEN', board) then
-withdraw(holders, board, seats)
-used = redis.call('ZCARD', holders)
-end
-return used
-end
-local function reserve_permits(lock, holders, list, ids, now, weight)
-local entries, ends = {}, math.floor(now / 1000) + 500
-for _, id in ipairs(ids) do
-for _, permit in ipairs({permits('~' .. id, weight)}) do
-entries[#entries + 1], entries[#entries + 2] = ends, permit
+local function drop_expired_holders()
+local shared = state and string.sub(state, 1, 7) == 'shared:'
+local count = shared and redis.call('ZCARD', holders)
+local expired = redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. string.sub(now_text, 1, -4))
+if shared then
+used = count - expired
+state = used > 0 and state
 end
 end
-redis.call('ZADD', holders, unpack(entries))
-redis.call('PEXPIRE', holders, 500, 'GT')
-redis.call('PEXPIRE', lock, 500, 'GT')
-redis.call('RPUSH', list, unpack(ids))
-redis.call('PEXPIRE', list, 500)
-end
-local function invite(lock, holders, board, seats, free, now, self)
-local waiting = tonumber(redis.call('GET', seats) or '0')
-if waiting == 0 then
-return
-end
-local count = math.max(math.min(free, waiting - self, 1000), 0)
-if count > 0 then
-local ids = {}
-for i = 1, count do
-ids[i] = string.format('%.0f.%d', now, i)
-end
-reserve_permits(lock, holders, board, ids, now, 1)
-end
-waiting = waiting - self - count
-if waiting > 0 then
-redis.call('SET', seats, waiting, 'KEEPTTL')
-else
-redis.call('DEL', seats)
-end
-end
-local function call_heavy(keys, signs, state, used, now)
-local lock, _, wake, wait, holders, board, seats = unpack(keys)
-if signs.need == 0 or keeps_out(signs.exclusive, state, now) then
-return
-end
-if used <= signs.room then
-reserve_permits(lock, holders, wake, {string.format('%.0f*%d', now, signs.need)}, now, signs.need)
-return
-end
-local count = math.min(signs.room + signs.need - used, signs.ahead)
-if count > 0 then
-signs.ahead = signs.ahead - count
-write_signs(wait, signs, math.max(redis.call('PTTL', wait), 1))
-invite(lock, holders, board, seats, count, now, 0)
-end
-end
-local function reserve(lock, fence_key, wake_key)
-local number = redis.pcall('GET', fence_key)
-if type(number) ~= 'string' or #number > 16 then
-number = '0'
-end
-local reserved = redis.pcall('SET', lock, 'handoff:' .. number, 'PX', 500)
-if reserved.err then
+local function remove_holder(token, weight)
+local removed = used > 0 and weight > 0 and redis.call('ZREM', holders, permits(token, weight)) or 0
+if removed == 0 and (used > 0 or state ~= token) then
 return false
 end
-local pushed = redis.pcall('RPUSH', wake_key, number)
-if type(pushed) ~= 'number' then
-return false
-end
-if pushed > 1 then
-redis.pcall('LTRIM', wake_key, -1, -1)
-end
-local expires = redis.pcall('PEXPIRE', wake_key, 500)
-if type(expires) == 'table' then
-redis.pcall('DEL', wake_key)
-return false
-end
+used = used - removed
+state = used > 0 and state
 return true
 end
-local function hand_over(lock, fence_key, wake_key, wait_key)
-if redis.call('EXISTS', wait_key) == 0 or not reserve(lock, fence_key, wake_key) then
+local function add_holder(token, weight, lease)
+if used == 0 then
+redis.call('DEL', holders, wake)
+state = weight > 0 and 'shared:0' or token
+end
+if weight > 0 then
+local entries, ends = {}, string.format('%.0f', ms + lease)
+for i, permit in ipairs({permits(token, weight)}) do
+entries[2 * i - 1], entries[2 * i] = ends, permit
+end
+redis.call('ZADD', holders, unpack(entries))
+end
+if used == 0 or redis.call('PTTL', lock) <= tonumber(lease) then
+redis.call('SET', lock, state, 'PX', lease)
+redis.call('PEXPIRE', holders, lease)
+end
+used = used + weight
+end
+local TICKET_MS = 1400
+local flag, fresh_flag = redis.call('GET', wait), string.sub(now_text, 1, -6) .. '00000 0 01 0 '
+local function enqueue(member, group, deadline)
+redis.call('ZADD', queue, group, member)
+redis.call('ZADD', deadlines, deadline, member)
+redis.call('PEXPIRE', queue, '1400')
+redis.call('PEXPIRE', deadlines, '1400')
+end
+local READERS, WRITERS = 0, -1
+local heads, newest, final = {}, 0, nil -- luacheck: ignore 241
+local lapsed = {} -- luacheck: ignore 241
+local function entry_of(member)
+local ticket, weight, limit, kind = string.match(member, '^(%d+) (%d+) (%d+) ?(%d?)$')
+weight, limit, kind = tonumber(weight), tonumber(limit), tonumber(kind)
+local group = kind and WRITERS - kind or weight == 0 and WRITERS or limit
+return {member = member, ticket = ticket, weight = weight, limit = limit, kind = kind, group = group}
+end
+local function new_ticket()
+newest = math.max(now, newest + 1)
+return newest == now and now_text or string.format('%.0f', newest)
+end
+local function dequeue(member)
+redis.call('ZREM', queue, member)
+redis.call('ZREM', deadlines, member)
+end
+local function drop_expired_tickets()
+local first = redis.call('ZRANGE', deadlines, 0, 0, 'WITHSCORES')
+while first[1] and tonumber(first[2]) < ms do
+local entry = entry_of(first[1])
+lapsed[entry.group] = entry
+dequeue(entry.member)
+first = redis.call('ZRANGE', deadlines, 0, 0, 'WITHSCORES')
+end
+end
+local function read_heads()
+local rank, count = '0', nil
+heads = {}
+repeat
+local member = redis.call('ZRANGE', queue, rank, rank)[1]
+if not member then
+return
+end
+local head = entry_of(member)
+head.left = (redis.call('ZSCORE', deadlines, member) or 0) - ms
+if head.left < 0 or head.left > 2 * TICKET_MS then
+drop_expired_tickets()
+dequeue(member)
+return read_heads()
+end
+final = final or entry_of(redis.call('ZRANGE', queue, '-1', '-1')[1])
+local tail, last = final, -1
+if head.group ~= final.group then
+count = count or redis.call('ZCARD', queue)
+local beyond = count
+tail, last = head, tonumber(rank)
+while beyond - last > 1 do
+local middle = math.floor((last + beyond) / 2)
+local entry = entry_of(redis.call('ZRANGE', queue, middle, middle)[1])
+if entry.group == head.group then
+tail, last = entry, middle
+else
+beyond = middle
+end
+end
+end
+heads[head.group], head.first, head.last = head, rank, last
+newest, rank = math.max(newest, tonumber(tail.ticket)), last + 1
+until last == -1
+end
+local function notify(list, item)
+redis.pcall('RPUSH', list, item)
+redis.pcall('PEXPIRE', list, '500')
+end
+local WHOLE_LOCK, SEVERAL_PERMITS, ONE_PERMIT = 1, 2, 3
+local function legacy_key(name)
+return (string.gsub(wake, '}:redislock:wake', '}:redislock:' .. name, 1))
+end
+local function add_proxy(kind, weight, limit, seen, ticket)
+if seen > now - TICKET_MS * 1000 and seen <= now and seen > (used > 0 and tonumber(string.sub(state, 8)) or 0) then
+local entry = heads[WRITERS - kind] or lapsed[WRITERS - kind]
+or entry_of(table.concat({ticket or new_ticket(), weight, limit, kind}, ' '))
+enqueue(entry.member, entry.group, math.floor(seen / 1000) + TICKET_MS)
+final, lapsed[entry.group] = nil, nil
+read_heads()
+end
+end
+local function import_waiters(flag, limit, with_writers)
+local writer, several, room, weight = string.match(flag, '^(%d+) (%d+) (%d+) (%d+)')
+if with_writers and flag == '1' then
+add_proxy(WHOLE_LOCK, 0, 0, now - (2500 - redis.call('PTTL', wait)) * 1000)
+elseif with_writers and writer and string.sub(writer, -3) ~= '000' then
+add_proxy(WHOLE_LOCK, 0, 0, tonumber(writer), room == '01' and '0')
+end
+if room and room ~= '01' then
+add_proxy(SEVERAL_PERMITS, weight, room + weight, tonumber(several))
+end
+if room ~= '01' and tonumber(redis.pcall('GET', legacy_key('seats'))) then
+add_proxy(ONE_PERMIT, 1, limit, now)
+end
+end
+local function reserve_for_proxy(entry)
+if entry.kind ~= ONE_PERMIT then
+local ticket = new_ticket()
+add_holder(reservation_of(ticket, entry.weight), entry.weight, 500)
+return notify(wake, entry.weight > 0 and ticket .. '*' .. entry.weight or ticket)
+end
+local counter, list = legacy_key('seats'), legacy_key('board')
+local waiting = redis.call('LLEN', list) == 0 and tonumber(redis.call('GET', counter)) or 0
+local count = math.min(waiting, entry.limit > 0 and entry.limit - used or 1000)
+for i = 1, count do
+add_holder('~' .. entry.ticket .. '.' .. i, 1, 500)
+notify(list, entry.ticket .. '.' .. i)
+end
+if waiting > count then
+redis.call('SET', counter, waiting - count, 'KEEPTTL')
+add_proxy(ONE_PERMIT, 1, entry.limit, now)
+else
+redis.call('DEL', counter)
+end
+end
+local function reservation_left(lock)
+local left = redis.call('PTTL', lock)
+if left < 0 or left > 500 then
+redis.call('PEXPIRE', lock, 500)
+left = 500
+end
+return left
+end
+local owns_flag = flag and string.find(flag, ' 0 01 ', 1, true)
+local function read_queue(limit, woken_for)
+local handed_over = state and string.sub(state, 1, 8) == 'handoff:'
+local claimed = handed_over and state == woken_for
+local no_writers = claimed or handed_over and redis.call('LLEN', wake) > 0 or woken_for and not (state or owns_flag)
+read_heads()
+if handed_over and not no_writers then
+reservation_left(lock)
+elseif no_writers then
+state, owns_flag = false, true
+if heads[WRITERS - WHOLE_LOCK] then
+dequeue(heads[WRITERS - WHOLE_LOCK].member)
+read_heads()
+end
+end
+if flag and not string.find(flag, '000 0 01 ', 1, true) then
+import_waiters(flag, limit, not no_writers or claimed and flag == '1')
+end
+end
+local function candidates(caller)
+local list, rival = {}, caller and heads[caller.group]
+if caller and not (rival and rival.ticket < caller.ticket) then
+list[1] = caller
+end
+for _, head in pairs(heads) do
+if head ~= rival or head.ticket < caller.ticket then
+list[#list + 1] = head
+end
+end
+if list[2] then
+table.sort(list, function(a, b) return a.ticket < b.ticket end)
+end
+return list
+end
+local function next_entry(caller)
+local weight = 0
+for _, entry in ipairs(candidates(caller)) do
+if entry.weight == 0 or used == 0 then
+return not state and entry
+end
+weight = math.max(weight, entry.weight)
+if entry.limit == 0 or used + weight <= entry.limit then
+return entry
+end
+end
+end
+local function reserve_for(entry)
+dequeue(entry.member)
+owns_flag = true
+if entry.kind then
+heads[entry.group] = nil
+return reserve_for_proxy(entry)
+end
+add_holder(reservation_of(entry.ticket, entry.weight), entry.weight, 500)
+notify(wake .. ':' .. entry.ticket, entry.ticket)
+end
+local function admit_readers()
+local head = heads[READERS]
+for _, member in ipairs(head and redis.call('ZRANGE', queue, head.first, head.last) or {}) do
+reserve_for(entry_of(member))
+end
+end
+local function admit(caller, grant)
+local entry = next_entry(caller)
+while entry do
+if entry.group == READERS then
+admit_readers()
+elseif entry ~= caller then
+reserve_for(entry)
+end
+if entry == caller or caller and entry.group == READERS and caller.group == READERS then
+grant(caller)
+caller = nil
+end
+read_heads()
+entry = next_entry(caller)
+end
+return caller
+end
+local function write_queue(caller)
+local list = candidates(caller)
+local left = 0
+if caller then
+enqueue(caller.member, caller.group, ms + TICKET_MS)
+left = used > 0 and redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')[2] - ms or redis.call('PTTL', lock)
+end
+for _, entry in ipairs(list) do
+owns_flag = owns_flag or not entry.kind
+left = math.min(left, entry.left or left)
+end
+if list[1] and used == 0 and not list[1].kind then
+redis.call('SET', wait, fresh_flag .. list[1].ticket, 'PX', TICKET_MS)
+elseif owns_flag and list[1] then
+if flag ~= fresh_flag .. '0' then
+redis.call('SET', wait, fresh_flag .. '0', 'PX', '2500')
+end
+elseif owns_flag and flag then
+redis.call('SET', wait, '0 0 0 0 0', 'KEEPTTL')
+end
+if not state and flag then
+reserve_for_proxy({kind = WHOLE_LOCK, weight = 0})
+elseif not state then
 redis.call('DEL', lock)
 end
+return left
 end
-local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)
-local migrating = #KEYS == 2
+local caller = entry_of(table.concat(ARGV, ' ', 1, 3))
+local handoff, reservation = reservation_of(caller.ticket, 0), reservation_of(caller.ticket, caller.weight)
+drop_expired_holders()
+if ARGV[4] then
+remove_holder(state == handoff and handoff or reservation, caller.weight)
+elseif state == handoff or used > 0 and redis.call('ZSCORE', holders, reservation) then
+return {1, 0}
+end
+dequeue(caller.member)
+drop_expired_tickets()
+read_queue(caller.limit, state and ARGV[4])
+return {0, write_queue(admit(not ARGV[4] and caller or nil, reserve_for))}
+LUA,
+'permit_release' => <<<'LUA'
+local function clock()
+local time = redis.call('TIME')
+local now = time[1] .. string.sub('000000' .. time[2], -6)
+return now, tonumber(now)
+end
+local function permits(token, weight)
+if weight == 1 then
+return token
+end
+local entries = {token}
+for i = 2, weight do
+entries[i] = token .. ':' .. i
+end
+return unpack(entries)
+end
+local function has_permits(holders, token, weight, ms)
+local ends = redis.call('ZSCORE', holders, weight == 1 and token or token .. ':' .. weight)
+return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token .. ':' .. weight + 1)
+end
+local lock, fence_key, wake, wait, holders, queue, deadlines = unpack(KEYS)
 holders = holders or KEYS[2]
-local state = redis.call('GET', lock)
-local free = 0
-if state and string.sub(state, 1, 7) == 'shared:' then
-local before = migrating and redis.call('ZCARD', holders)
-free = redis.call('ZREM', holders, permits(ARGV[1], tonumber(ARGV[2])))
-if free > 0 and free == before then
-redis.call('DEL', lock)
-return 1
+local now_text, now = clock()
+local ms = math.floor(now / 1000)
+local state, used = redis.call('GET', lock), 0
+local function reservation_of(ticket, weight)
+return weight > 0 and '~' .. ticket .. '*' .. weight or 'handoff:' .. ticket
 end
-elseif state == ARGV[1] and migrating then
-redis.call('DEL', lock)
-return 1
-elseif state == ARGV[1] then
-hand_over(lock, fence_key, wake, wait)
-return 1
+local function drop_expired_holders()
+local shared = state and string.sub(state, 1, 7) == 'shared:'
+local count = shared and redis.call('ZCARD', holders)
+local expired = redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. string.sub(now_text, 1, -4))
+if shared then
+used = count - expired
+state = used > 0 and state
 end
-if free == 0 then
-redis.call('PEXPIRE', lock, 0, 'GT')
+end
+local function remove_holder(token, weight)
+local removed = used > 0 and weight > 0 and redis.call('ZREM', holders, permits(token, weight)) or 0
+if removed == 0 and (used > 0 or state ~= token) then
+return false
+end
+used = used - removed
+state = used > 0 and state
+return true
+end
+local function add_holder(token, weight, lease)
+if used == 0 then
+redis.call('DEL', holders, wake)
+state = weight > 0 and 'shared:0' or token
+end
+if weight > 0 then
+local entries, ends = {}, string.format('%.0f', ms + lease)
+for i, permit in ipairs({permits(token, weight)}) do
+entries[2 * i - 1], entries[2 * i] = ends, permit
+end
+redis.call('ZADD', holders, unpack(entries))
+end
+if used == 0 or redis.call('PTTL', lock) <= tonumber(lease) then
+redis.call('SET', lock, state, 'PX', lease)
+redis.call('PEXPIRE', holders, lease)
+end
+used = used + weight
+end
+drop_expired_holders()
+if not remove_holder(ARGV[1], tonumber(ARGV[2])) then
 return {0, ''}
 end
-local last = redis.call('ZRANGE', holders, -1, -1, 'WITHSCORES')[2]
-if migrating or redis.call('EXISTS', wait, board) == 0 then
-if last then
-redis.call('PEXPIREAT', lock, last)
+if state then
+redis.call('PEXPIREAT', lock, redis.call('ZRANGE', holders, '-1', '-1', 'WITHSCORES')[2])
 else
 redis.call('DEL', lock)
 end
+if not wait then
 return 1
 end
-local text, now = clock()
-free = free + redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. math.floor(now / 1000))
-local used = count_holders(holders, board, seats)
-if used == 0 then
-hand_over(lock, fence_key, wake, wait)
+local TICKET_MS = 1400
+local flag, fresh_flag = redis.call('GET', wait), string.sub(now_text, 1, -6) .. '00000 0 01 0 '
+local function enqueue(member, group, deadline)
+redis.call('ZADD', queue, group, member)
+redis.call('ZADD', deadlines, deadline, member)
+redis.call('PEXPIRE', queue, '1400')
+redis.call('PEXPIRE', deadlines, '1400')
+end
+if not flag then
 return 1
 end
-redis.call('PEXPIREAT', lock, last)
-local signs = read_signs(wait, now)
-if is_closed(signs, state, now) then
-call_heavy(KEYS, signs, state, used, now)
+local READERS, WRITERS = 0, -1
+local heads, newest, final = {}, 0, nil -- luacheck: ignore 241
+local lapsed = {} -- luacheck: ignore 241
+local function entry_of(member)
+local ticket, weight, limit, kind = string.match(member, '^(%d+) (%d+) (%d+) ?(%d?)$')
+weight, limit, kind = tonumber(weight), tonumber(limit), tonumber(kind)
+local group = kind and WRITERS - kind or weight == 0 and WRITERS or limit
+return {member = member, ticket = ticket, weight = weight, limit = limit, kind = kind, group = group}
+end
+local function new_ticket()
+newest = math.max(now, newest + 1)
+return newest == now and now_text or string.format('%.0f', newest)
+end
+local function dequeue(member)
+redis.call('ZREM', queue, member)
+redis.call('ZREM', deadlines, member)
+end
+local function drop_expired_tickets()
+local first = redis.call('ZRANGE', deadlines, 0, 0, 'WITHSCORES')
+while first[1] and tonumber(first[2]) < ms do
+local entry = entry_of(first[1])
+lapsed[entry.group] = entry
+dequeue(entry.member)
+first = redis.call('ZRANGE', deadlines, 0, 0, 'WITHSCORES')
+end
+end
+local function read_heads()
+local rank, count = '0', nil
+heads = {}
+repeat
+local member = redis.call('ZRANGE', queue, rank, rank)[1]
+if not member then
+return
+end
+local head = entry_of(member)
+head.left = (redis.call('ZSCORE', deadlines, member) or 0) - ms
+if head.left < 0 or head.left > 2 * TICKET_MS then
+drop_expired_tickets()
+dequeue(member)
+return read_heads()
+end
+final = final or entry_of(redis.call('ZRANGE', queue, '-1', '-1')[1])
+local tail, last = final, -1
+if head.group ~= final.group then
+count = count or redis.call('ZCARD', queue)
+local beyond = count
+tail, last = head, tonumber(rank)
+while beyond - last > 1 do
+local middle = math.floor((last + beyond) / 2)
+local entry = entry_of(redis.call('ZRANGE', queue, middle, middle)[1])
+if entry.group == head.group then
+tail, last = entry, middle
 else
-invite(lock, holders, board, seats, free, now, 0)
+beyond = middle
 end
+end
+end
+heads[head.group], head.first, head.last = head, rank, last
+newest, rank = math.max(newest, tonumber(tail.ticket)), last + 1
+until last == -1
+end
+local function notify(list, item)
+redis.pcall('RPUSH', list, item)
+redis.pcall('PEXPIRE', list, '500')
+end
+local WHOLE_LOCK, SEVERAL_PERMITS, ONE_PERMIT = 1, 2, 3
+local function legacy_key(name)
+return (string.gsub(wake, '}:redislock:wake', '}:redislock:' .. name, 1))
+end
+local function add_proxy(kind, weight, limit, seen, ticket)
+if seen > now - TICKET_MS * 1000 and seen <= now and seen > (used > 0 and tonumber(string.sub(state, 8)) or 0) then
+local entry = heads[WRITERS - kind] or lapsed[WRITERS - kind]
+or entry_of(table.concat({ticket or new_ticket(), weight, limit, kind}, ' '))
+enqueue(entry.member, entry.group, math.floor(seen / 1000) + TICKET_MS)
+final, lapsed[entry.group] = nil, nil
+read_heads()
+end
+end
+local function import_waiters(flag, limit, with_writers)
+local writer, several, room, weight = string.match(flag, '^(%d+) (%d+) (%d+) (%d+)')
+if with_writers and flag == '1' then
+add_proxy(WHOLE_LOCK, 0, 0, now - (2500 - redis.call('PTTL', wait)) * 1000)
+elseif with_writers and writer and string.sub(writer, -3) ~= '000' then
+add_proxy(WHOLE_LOCK, 0, 0, tonumber(writer), room == '01' and '0')
+end
+if room and room ~= '01' then
+add_proxy(SEVERAL_PERMITS, weight, room + weight, tonumber(several))
+end
+if room ~= '01' and tonumber(redis.pcall('GET', legacy_key('seats'))) then
+add_proxy(ONE_PERMIT, 1, limit, now)
+end
+end
+local function reserve_for_proxy(entry)
+if entry.kind ~= ONE_PERMIT then
+local ticket = new_ticket()
+add_holder(reservation_of(ticket, entry.weight), entry.weight, 500)
+return notify(wake, entry.weight > 0 and ticket .. '*' .. entry.weight or ticket)
+end
+local counter, list = legacy_key('seats'), legacy_key('board')
+local waiting = redis.call('LLEN', list) == 0 and tonumber(redis.call('GET', counter)) or 0
+local count = math.min(waiting, entry.limit > 0 and entry.limit - used or 1000)
+for i = 1, count do
+add_holder('~' .. entry.ticket .. '.' .. i, 1, 500)
+notify(list, entry.ticket .. '.' .. i)
+end
+if waiting > count then
+redis.call('SET', counter, waiting - count, 'KEEPTTL')
+add_proxy(ONE_PERMIT, 1, entry.limit, now)
+else
+redis.call('DEL', counter)
+end
+end
+local function reservation_left(lock)
+local left = redis.call('PTTL', lock)
+if left < 0 or left > 500 then
+redis.call('PEXPIRE', lock, 500)
+left = 500
+end
+return left
+end
+local owns_flag = flag and string.find(flag, ' 0 01 ', 1, true)
+local function read_queue(limit, woken_for)
+local handed_over = state and string.sub(state, 1, 8) == 'handoff:'
+local claimed = handed_over and state == woken_for
+local no_writers = claimed or handed_over and redis.call('LLEN', wake) > 0 or woken_for and not (state or owns_flag)
+read_heads()
+if handed_over and not no_writers then
+reservation_left(lock)
+elseif no_writers then
+state, owns_flag = false, true
+if heads[WRITERS - WHOLE_LOCK] then
+dequeue(heads[WRITERS - WHOLE_LOCK].member)
+read_heads()
+end
+end
+if flag and not string.find(flag, '000 0 01 ', 1, true) then
+import_waiters(flag, limit, not no_writers or claimed and flag == '1')
+end
+end
+local function candidates(caller)
+local list, rival = {}, caller and heads[caller.group]
+if caller and not (rival and rival.ticket < caller.ticket) then
+list[1] = caller
+end
+for _, head in pairs(heads) do
+if head ~= rival or head.ticket < caller.ticket then
+list[#list + 1] = head
+end
+end
+if list[2] then
+table.sort(list, function(a, b) return a.ticket < b.ticket end)
+end
+return list
+end
+local function next_entry(caller)
+local weight = 0
+for _, entry in ipairs(candidates(caller)) do
+if entry.weight == 0 or used == 0 then
+return not state and entry
+end
+weight = math.max(weight, entry.weight)
+if entry.limit == 0 or used + weight <= entry.limit then
+return entry
+end
+end
+end
+local function reserve_for(entry)
+dequeue(entry.member)
+owns_flag = true
+if entry.kind then
+heads[entry.group] = nil
+return reserve_for_proxy(entry)
+end
+add_holder(reservation_of(entry.ticket, entry.weight), entry.weight, 500)
+notify(wake .. ':' .. entry.ticket, entry.ticket)
+end
+local function admit_readers()
+local head = heads[READERS]
+for _, member in ipairs(head and redis.call('ZRANGE', queue, head.first, head.last) or {}) do
+reserve_for(entry_of(member))
+end
+end
+local function admit(caller, grant)
+local entry = next_entry(caller)
+while entry do
+if entry.group == READERS then
+admit_readers()
+elseif entry ~= caller then
+reserve_for(entry)
+end
+if entry == caller or caller and entry.group == READERS and caller.group == READERS then
+grant(caller)
+caller = nil
+end
+read_heads()
+entry = next_entry(caller)
+end
+return caller
+end
+local function write_queue(caller)
+local list = candidates(caller)
+local left = 0
+if caller then
+enqueue(caller.member, caller.group, ms + TICKET_MS)
+left = used > 0 and redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')[2] - ms or redis.call('PTTL', lock)
+end
+for _, entry in ipairs(list) do
+owns_flag = owns_flag or not entry.kind
+left = math.min(left, entry.left or left)
+end
+if list[1] and used == 0 and not list[1].kind then
+redis.call('SET', wait, fresh_flag .. list[1].ticket, 'PX', TICKET_MS)
+elseif owns_flag and list[1] then
+if flag ~= fresh_flag .. '0' then
+redis.call('SET', wait, fresh_flag .. '0', 'PX', '2500')
+end
+elseif owns_flag and flag then
+redis.call('SET', wait, '0 0 0 0 0', 'KEEPTTL')
+end
+if not state and flag then
+reserve_for_proxy({kind = WHOLE_LOCK, weight = 0})
+elseif not state then
+redis.call('DEL', lock)
+end
+return left
+end
+read_queue(tonumber(ARGV[3]))
+write_queue(admit())
 return 1
 LUA,
 'permit_renew' => <<<'LUA'
@@ -1006,6 +1359,7 @@ end
 if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then
 replicate(KEYS[1])
 end
+redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', '(' .. ms)
 for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do
 redis.call('ZADD', KEYS[2], 'GT', ms + ARGV[2], permit)
 end
@@ -1017,36 +1371,6 @@ local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
 return now, tonumber(now)
-end
-local function read_signs(wait, now)
-local text = redis.call('GET', wait)
-if not text then
-return nil
-end
-if text == '1' then
-return {exclusive = now - (2500 - redis.call('PTTL', wait)) * 1000, heavy = 0, room = 0, need = 0, ahead = 0}
-end
-local exclusive, heavy, room, need, ahead = string.match(text, '^(%d+) (%d+) (%d+) (%d+) (%d+)$')
-return {exclusive = tonumber(exclusive) or 0, heavy = tonumber(heavy) or 0, room = tonumber(room) or 0,
-need = tonumber(need) or 0, ahead = tonumber(ahead) or 0}
-end
-local function write_signs(wait, signs, last)
-signs = signs or {exclusive = 0, heavy = 0, room = 0, need = 0, ahead = 0}
-redis.call('SET', wait, string.format('%.0f %.0f %d %d %d', signs.exclusive, signs.heavy, signs.room, signs.need, signs.ahead),
-'PX', last)
-end
-local function add_heavy(signs, now, limit, weight, seats)
-local others = signs and signs.heavy > now - 1500000
-return {exclusive = signs and signs.exclusive or 0, heavy = now,
-room = math.min(others and signs.room or limit, limit - weight), need = math.max(others and signs.need or 1, weight),
-ahead = others and signs.ahead or tonumber(redis.call('GET', seats) or '0')}
-end
-local function keeps_out(sign, state, now)
-local since = tonumber(string.sub(state, 8))
-return sign > now - 1500000 and sign <= now and (sign > since or since > now)
-end
-local function is_closed(signs, state, now)
-return signs ~= nil and (keeps_out(signs.exclusive, state, now) or keeps_out(signs.heavy, state, now))
 end
 local function permits(token, weight)
 if weight == 1 then
@@ -1062,73 +1386,283 @@ local function has_permits(holders, token, weight, ms)
 local ends = redis.call('ZSCORE', holders, weight == 1 and token or token .. ':' .. weight)
 return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token .. ':' .. weight + 1)
 end
-local function withdraw(holders, board, seats)
-local ids = redis.call('LRANGE', board, 0, -1)
-if #ids > 0 then
-for i = 1, #ids do
-ids[i] = '~' .. ids[i]
+local lock, fence_key, wake, wait, holders, queue, deadlines = unpack(KEYS)
+holders = holders or KEYS[2]
+local now_text, now = clock()
+local ms = math.floor(now / 1000)
+local state, used = redis.call('GET', lock), 0
+local function reservation_of(ticket, weight)
+return weight > 0 and '~' .. ticket .. '*' .. weight or 'handoff:' .. ticket
 end
-redis.call('ZREM', holders, unpack(ids))
-redis.call('DEL', board)
-redis.call('SET', seats, math.min(#ids, 8), 'PX', 2500)
+local function drop_expired_holders()
+local shared = state and string.sub(state, 1, 7) == 'shared:'
+local count = shared and redis.call('ZCARD', holders)
+local expired = redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. string.sub(now_text, 1, -4))
+if shared then
+used = count - expired
+state = used > 0 and state
 end
 end
-local function count_holders(holders, board, seats)
-local used = redis.call('ZCARD', holders)
-if used > 0 and used <= redis.call('LLEN', board) then
-withdraw(holders, board, seats)
-used = redis.call('ZCARD', holders)
+local function remove_holder(token, weight)
+local removed = used > 0 and weight > 0 and redis.call('ZREM', holders, permits(token, weight)) or 0
+if removed == 0 and (used > 0 or state ~= token) then
+return false
 end
-return used
+used = used - removed
+state = used > 0 and state
+return true
 end
-local function reserve_permits(lock, holders, list, ids, now, weight)
-local entries, ends = {}, math.floor(now / 1000) + 500
-for _, id in ipairs(ids) do
-for _, permit in ipairs({permits('~' .. id, weight)}) do
-entries[#entries + 1], entries[#entries + 2] = ends, permit
+local function add_holder(token, weight, lease)
+if used == 0 then
+redis.call('DEL', holders, wake)
+state = weight > 0 and 'shared:0' or token
 end
+if weight > 0 then
+local entries, ends = {}, string.format('%.0f', ms + lease)
+for i, permit in ipairs({permits(token, weight)}) do
+entries[2 * i - 1], entries[2 * i] = ends, permit
 end
 redis.call('ZADD', holders, unpack(entries))
-redis.call('PEXPIRE', holders, 500, 'GT')
-redis.call('PEXPIRE', lock, 500, 'GT')
-redis.call('RPUSH', list, unpack(ids))
-redis.call('PEXPIRE', list, 500)
 end
-local function invite(lock, holders, board, seats, free, now, self)
-local waiting = tonumber(redis.call('GET', seats) or '0')
-if waiting == 0 then
+if used == 0 or redis.call('PTTL', lock) <= tonumber(lease) then
+redis.call('SET', lock, state, 'PX', lease)
+redis.call('PEXPIRE', holders, lease)
+end
+used = used + weight
+end
+local TICKET_MS = 1400
+local flag, fresh_flag = redis.call('GET', wait), string.sub(now_text, 1, -6) .. '00000 0 01 0 '
+local function enqueue(member, group, deadline)
+redis.call('ZADD', queue, group, member)
+redis.call('ZADD', deadlines, deadline, member)
+redis.call('PEXPIRE', queue, '1400')
+redis.call('PEXPIRE', deadlines, '1400')
+end
+local READERS, WRITERS = 0, -1
+local heads, newest, final = {}, 0, nil -- luacheck: ignore 241
+local lapsed = {} -- luacheck: ignore 241
+local function entry_of(member)
+local ticket, weight, limit, kind = string.match(member, '^(%d+) (%d+) (%d+) ?(%d?)$')
+weight, limit, kind = tonumber(weight), tonumber(limit), tonumber(kind)
+local group = kind and WRITERS - kind or weight == 0 and WRITERS or limit
+return {member = member, ticket = ticket, weight = weight, limit = limit, kind = kind, group = group}
+end
+local function new_ticket()
+newest = math.max(now, newest + 1)
+return newest == now and now_text or string.format('%.0f', newest)
+end
+local function dequeue(member)
+redis.call('ZREM', queue, member)
+redis.call('ZREM', deadlines, member)
+end
+local function drop_expired_tickets()
+local first = redis.call('ZRANGE', deadlines, 0, 0, 'WITHSCORES')
+while first[1] and tonumber(first[2]) < ms do
+local entry = entry_of(first[1])
+lapsed[entry.group] = entry
+dequeue(entry.member)
+first = redis.call('ZRANGE', deadlines, 0, 0, 'WITHSCORES')
+end
+end
+local function read_heads()
+local rank, count = '0', nil
+heads = {}
+repeat
+local member = redis.call('ZRANGE', queue, rank, rank)[1]
+if not member then
 return
 end
-local count = math.max(math.min(free, waiting - self, 1000), 0)
-if count > 0 then
-local ids = {}
-for i = 1, count do
-ids[i] = string.format('%.0f.%d', now, i)
+local head = entry_of(member)
+head.left = (redis.call('ZSCORE', deadlines, member) or 0) - ms
+if head.left < 0 or head.left > 2 * TICKET_MS then
+drop_expired_tickets()
+dequeue(member)
+return read_heads()
 end
-reserve_permits(lock, holders, board, ids, now, 1)
-end
-waiting = waiting - self - count
-if waiting > 0 then
-redis.call('SET', seats, waiting, 'KEEPTTL')
+final = final or entry_of(redis.call('ZRANGE', queue, '-1', '-1')[1])
+local tail, last = final, -1
+if head.group ~= final.group then
+count = count or redis.call('ZCARD', queue)
+local beyond = count
+tail, last = head, tonumber(rank)
+while beyond - last > 1 do
+local middle = math.floor((last + beyond) / 2)
+local entry = entry_of(redis.call('ZRANGE', queue, middle, middle)[1])
+if entry.group == head.group then
+tail, last = entry, middle
 else
-redis.call('DEL', seats)
+beyond = middle
 end
 end
-local function call_heavy(keys, signs, state, used, now)
-local lock, _, wake, wait, holders, board, seats = unpack(keys)
-if signs.need == 0 or keeps_out(signs.exclusive, state, now) then
-return
 end
-if used <= signs.room then
-reserve_permits(lock, holders, wake, {string.format('%.0f*%d', now, signs.need)}, now, signs.need)
-return
+heads[head.group], head.first, head.last = head, rank, last
+newest, rank = math.max(newest, tonumber(tail.ticket)), last + 1
+until last == -1
 end
-local count = math.min(signs.room + signs.need - used, signs.ahead)
-if count > 0 then
-signs.ahead = signs.ahead - count
-write_signs(wait, signs, math.max(redis.call('PTTL', wait), 1))
-invite(lock, holders, board, seats, count, now, 0)
+local function notify(list, item)
+redis.pcall('RPUSH', list, item)
+redis.pcall('PEXPIRE', list, '500')
 end
+local WHOLE_LOCK, SEVERAL_PERMITS, ONE_PERMIT = 1, 2, 3
+local function legacy_key(name)
+return (string.gsub(wake, '}:redislock:wake', '}:redislock:' .. name, 1))
+end
+local function add_proxy(kind, weight, limit, seen, ticket)
+if seen > now - TICKET_MS * 1000 and seen <= now and seen > (used > 0 and tonumber(string.sub(state, 8)) or 0) then
+local entry = heads[WRITERS - kind] or lapsed[WRITERS - kind]
+or entry_of(table.concat({ticket or new_ticket(), weight, limit, kind}, ' '))
+enqueue(entry.member, entry.group, math.floor(seen / 1000) + TICKET_MS)
+final, lapsed[entry.group] = nil, nil
+read_heads()
+end
+end
+local function import_waiters(flag, limit, with_writers)
+local writer, several, room, weight = string.match(flag, '^(%d+) (%d+) (%d+) (%d+)')
+if with_writers and flag == '1' then
+add_proxy(WHOLE_LOCK, 0, 0, now - (2500 - redis.call('PTTL', wait)) * 1000)
+elseif with_writers and writer and string.sub(writer, -3) ~= '000' then
+add_proxy(WHOLE_LOCK, 0, 0, tonumber(writer), room == '01' and '0')
+end
+if room and room ~= '01' then
+add_proxy(SEVERAL_PERMITS, weight, room + weight, tonumber(several))
+end
+if room ~= '01' and tonumber(redis.pcall('GET', legacy_key('seats'))) then
+add_proxy(ONE_PERMIT, 1, limit, now)
+end
+end
+local function reserve_for_proxy(entry)
+if entry.kind ~= ONE_PERMIT then
+local ticket = new_ticket()
+add_holder(reservation_of(ticket, entry.weight), entry.weight, 500)
+return notify(wake, entry.weight > 0 and ticket .. '*' .. entry.weight or ticket)
+end
+local counter, list = legacy_key('seats'), legacy_key('board')
+local waiting = redis.call('LLEN', list) == 0 and tonumber(redis.call('GET', counter)) or 0
+local count = math.min(waiting, entry.limit > 0 and entry.limit - used or 1000)
+for i = 1, count do
+add_holder('~' .. entry.ticket .. '.' .. i, 1, 500)
+notify(list, entry.ticket .. '.' .. i)
+end
+if waiting > count then
+redis.call('SET', counter, waiting - count, 'KEEPTTL')
+add_proxy(ONE_PERMIT, 1, entry.limit, now)
+else
+redis.call('DEL', counter)
+end
+end
+local function reservation_left(lock)
+local left = redis.call('PTTL', lock)
+if left < 0 or left > 500 then
+redis.call('PEXPIRE', lock, 500)
+left = 500
+end
+return left
+end
+local owns_flag = flag and string.find(flag, ' 0 01 ', 1, true)
+local function read_queue(limit, woken_for)
+local handed_over = state and string.sub(state, 1, 8) == 'handoff:'
+local claimed = handed_over and state == woken_for
+local no_writers = claimed or handed_over and redis.call('LLEN', wake) > 0 or woken_for and not (state or owns_flag)
+read_heads()
+if handed_over and not no_writers then
+reservation_left(lock)
+elseif no_writers then
+state, owns_flag = false, true
+if heads[WRITERS - WHOLE_LOCK] then
+dequeue(heads[WRITERS - WHOLE_LOCK].member)
+read_heads()
+end
+end
+if flag and not string.find(flag, '000 0 01 ', 1, true) then
+import_waiters(flag, limit, not no_writers or claimed and flag == '1')
+end
+end
+local function candidates(caller)
+local list, rival = {}, caller and heads[caller.group]
+if caller and not (rival and rival.ticket < caller.ticket) then
+list[1] = caller
+end
+for _, head in pairs(heads) do
+if head ~= rival or head.ticket < caller.ticket then
+list[#list + 1] = head
+end
+end
+if list[2] then
+table.sort(list, function(a, b) return a.ticket < b.ticket end)
+end
+return list
+end
+local function next_entry(caller)
+local weight = 0
+for _, entry in ipairs(candidates(caller)) do
+if entry.weight == 0 or used == 0 then
+return not state and entry
+end
+weight = math.max(weight, entry.weight)
+if entry.limit == 0 or used + weight <= entry.limit then
+return entry
+end
+end
+end
+local function reserve_for(entry)
+dequeue(entry.member)
+owns_flag = true
+if entry.kind then
+heads[entry.group] = nil
+return reserve_for_proxy(entry)
+end
+add_holder(reservation_of(entry.ticket, entry.weight), entry.weight, 500)
+notify(wake .. ':' .. entry.ticket, entry.ticket)
+end
+local function admit_readers()
+local head = heads[READERS]
+for _, member in ipairs(head and redis.call('ZRANGE', queue, head.first, head.last) or {}) do
+reserve_for(entry_of(member))
+end
+end
+local function admit(caller, grant)
+local entry = next_entry(caller)
+while entry do
+if entry.group == READERS then
+admit_readers()
+elseif entry ~= caller then
+reserve_for(entry)
+end
+if entry == caller or caller and entry.group == READERS and caller.group == READERS then
+grant(caller)
+caller = nil
+end
+read_heads()
+entry = next_entry(caller)
+end
+return caller
+end
+local function write_queue(caller)
+local list = candidates(caller)
+local left = 0
+if caller then
+enqueue(caller.member, caller.group, ms + TICKET_MS)
+left = used > 0 and redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')[2] - ms or redis.call('PTTL', lock)
+end
+for _, entry in ipairs(list) do
+owns_flag = owns_flag or not entry.kind
+left = math.min(left, entry.left or left)
+end
+if list[1] and used == 0 and not list[1].kind then
+redis.call('SET', wait, fresh_flag .. list[1].ticket, 'PX', TICKET_MS)
+elseif owns_flag and list[1] then
+if flag ~= fresh_flag .. '0' then
+redis.call('SET', wait, fresh_flag .. '0', 'PX', '2500')
+end
+elseif owns_flag and flag then
+redis.call('SET', wait, '0 0 0 0 0', 'KEEPTTL')
+end
+if not state and flag then
+reserve_for_proxy({kind = WHOLE_LOCK, weight = 0})
+elseif not state then
+redis.call('DEL', lock)
+end
+return left
 end
 local function settle_fence(key, retention, now, stored)
 if not stored then
@@ -1159,60 +1693,29 @@ end
 local now = time[1] .. string.sub('000000' .. time[2], -6)
 return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))
 end
-local function replicate(key)
-local left = redis.call('PTTL', key)
-if left >= 0 then
-redis.call('PEXPIRE', key, math.max(left, 1))
-end
-return left
-end
-local lock, fence_key, wake, wait, holders, board, seats = unpack(KEYS)
-local text, now = clock()
-local ms = math.floor(now / 1000)
-local state, done, ours = redis.call('GET', lock), false, false
-local shared = state and string.sub(state, 1, 7) == 'shared:'
-local lease = tonumber(ARGV[2])
-if ARGV[4] == 'shared' then
-done = shared and has_permits(holders, ARGV[1], 1, ms)
-ours = state == ARGV[1] and (redis.call('GET', fence_key) or ARGV[5]) == ARGV[5]
-elseif shared then
-redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. ms)
-withdraw(holders, board, seats)
-ours = redis.call('ZCARD', holders) == 1 and redis.call('ZSCORE', holders, ARGV[1])
-lease = math.max(lease, (ours or 0) - ms)
-else
-done = state == ARGV[1]
-end
-if not done and not ours then
-redis.call('PEXPIRE', lock, 0, 'GT')
+local token, weight = ARGV[1], ARGV[4] == 'shared' and 1 or 0
+drop_expired_holders()
+local stored = redis.call('GET', fence_key) or ARGV[5]
+local writes, reads_until = state == token, used > 0 and redis.call('ZSCORE', holders, token)
+if not (writes and (weight == 0 or stored == ARGV[5]) or reads_until and (weight == 1 or used == 1)) then
 return {0}
 end
-if done then
-redis.call('PEXPIRE', lock, lease, 'GT')
-if shared then
-redis.call('ZADD', holders, 'GT', ms + lease, ARGV[1])
-redis.call('PEXPIRE', holders, lease, 'GT')
+local fence, problem = stored, nil
+if not writes or (tonumber(stored) or 0) <= tonumber(ARGV[5]) then
+fence, problem = new_fence(fence_key, ARGV[3])
 end
-local made = redis.call('GET', fence_key)
-if ARGV[4] == 'exclusive' and (tonumber(made) or 0) > tonumber(ARGV[5]) then
-replicate(lock)
-return made
+if not fence then
+return problem
 end
+local lease = math.max(tonumber(ARGV[2]), writes and redis.call('PTTL', lock) or reads_until - ms)
+remove_holder(token, 1)
+add_holder(token, weight, lease)
+if writes and weight == 1 and flag then
+read_queue(0)
+admit_readers()
+read_heads()
+write_queue(admit())
 end
-local fence, problem = new_fence(fence_key, ARGV[3])
-if done or not fence then
-return fence or problem
-end
-redis.call('DEL', holders, board)
-if ARGV[4] == 'exclusive' then
-redis.call('SET', lock, ARGV[1], 'PX', lease)
-return fence
-end
-lease = math.max(lease, redis.call('PTTL', lock))
-redis.call('SET', lock, 'shared:0', 'PX', lease)
-redis.call('ZADD', holders, ms + lease, ARGV[1])
-redis.call('PEXPIRE', holders, lease)
-invite(lock, holders, board, seats, 1000, now, 0)
 return fence
 LUA,
 'poke' => <<<'LUA'
@@ -1247,7 +1750,17 @@ left = 500
 end
 return left
 end
-local raised = redis.pcall('SET', KEYS[4], '1', 'PX', ARGV[1])
+local function has_queue(wait_key)
+local flag = redis.pcall('GET', wait_key)
+return type(flag) == 'string' and string.find(flag, '^%d+ 0 01 ')
+end
+local function clock()
+local time = redis.call('TIME')
+local now = time[1] .. string.sub('000000' .. time[2], -6)
+return now, tonumber(now)
+end
+local flag = has_queue(KEYS[4]) and string.format('%.0f999 0 01 0 0', string.sub(clock(), 1, -4) - 1) or '1'
+local raised = redis.pcall('SET', KEYS[4], flag, 'PX', ARGV[1])
 if raised.err and string.sub(raised.err, 1, 3) ~= 'OOM' then
 return raised
 end
@@ -1291,8 +1804,19 @@ return false
 end
 return true
 end
+local function notify(list, item)
+redis.pcall('RPUSH', list, item)
+redis.pcall('PEXPIRE', list, '500')
+end
 local function hand_over(lock, fence_key, wake_key, wait_key)
-if redis.call('EXISTS', wait_key) == 0 or not reserve(lock, fence_key, wake_key) then
+local flag = redis.pcall('GET', wait_key)
+local rest, ticket = string.match(type(flag) == 'string' and flag or '', '^(%d+000 0 01 0 )([1-9]%d+)$')
+if ticket then
+redis.call('DEL', wake_key)
+redis.call('SET', lock, 'handoff:' .. ticket, 'PX', 500)
+redis.call('SET', wait_key, rest .. '0', 'KEEPTTL')
+notify(wake_key .. ':' .. ticket, ticket)
+elseif not flag or not reserve(lock, fence_key, wake_key) then
 redis.call('DEL', lock)
 end
 end

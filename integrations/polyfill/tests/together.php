@@ -157,7 +157,13 @@ foreach (['EXTENSION', 'PHPREDIS', 'PREDIS'] as $with) {
 
 // An exception of a signal handler, a fatal error, and a server that hangs leave no lock behind.
 $interrupted = <<<'PHP'
-	pcntl_signal(SIGUSR1, fn () => throw new DomainException());
+	// Once a round: a second exception could come inside the catch block.
+	pcntl_signal(SIGUSR1, function () use (&$armed): void {
+		if ($armed) {
+			$armed = false;
+			throw new DomainException();
+		}
+	});
 	$parent = getmypid();
 	if (($child = pcntl_fork()) === 0) {
 		while (posix_getppid() === $parent) {
@@ -170,8 +176,10 @@ $interrupted = <<<'PHP'
 	while ($thrown < 30) {
 		$locks[] = $lock = $client->lock('interrupted' . getmypid() . '-' . count($locks));
 		try {
+			$armed = true;
 			pcntl_async_signals(true);
 			$lock->acquire();
+			$armed = false;
 			pcntl_async_signals(false);
 		} catch (DomainException) {
 			pcntl_async_signals(false);
@@ -254,5 +262,6 @@ foreach (['PHPREDIS', 'PREDIS'] as $with) {
 $redis = new RespConnection("unix://$secure->socket");
 $redis->must('AUTH', 'se/cret');
 same(['db3'], array_keys($redis->info('keyspace')), 'in the database of the DSN, and in no other');
+require __DIR__ . '/fleet.php';
 done();
 exit(Checks::$failed > 0 ? 1 : 0);

@@ -13,8 +13,16 @@ void rl_command_init_for_permits(rl_command *command, rl_script_id script, const
 {
 	rl_command_init_for_lock(command, script, keys);
 	rl_command_add_key(command, keys->holders);
-	rl_command_add_key(command, keys->board);
-	rl_command_add_key(command, keys->seats);
+	rl_command_add_key(command, keys->queue);
+	rl_command_add_key(command, keys->deadlines);
+}
+
+void rl_command_recheck(rl_command *command, const rl_keys *keys, rl_slice ticket)
+{
+	rl_command_init_for_permits(command, RL_SCRIPT_PERMIT_POKE, keys);
+	rl_command_add(command, ticket);
+	rl_command_add_number(command, keys->weight);
+	rl_command_add_number(command, keys->limit);
 }
 
 void rl_command_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence)
@@ -23,6 +31,7 @@ void rl_command_release(rl_command *command, const rl_keys *keys, rl_slice token
 		rl_command_init_for_permits(command, RL_SCRIPT_PERMIT_RELEASE, keys);
 		rl_command_add(command, token);
 		rl_command_add_number(command, keys->weight);
+		rl_command_add_number(command, keys->limit);
 		return;
 	}
 	rl_command_init_for_lock(command, RL_SCRIPT_RELEASE, keys);

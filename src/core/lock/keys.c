@@ -59,7 +59,7 @@ rl_status rl_keys_make(rl_keys *keys, rl_slice prefix, rl_slice name, rl_error *
 	rl_slice tag;
 	char *to;
 
-	keys->weight = 0;
+	keys->weight = keys->limit = 0;
 	keys->permit_memory = NULL;
 	if (name.length == 0 || name.length > RL_KEYS_MAX_NAME) {
 		return rl_error_set(error, RL_INVALID, "must have 1 to %d bytes, %zu given", RL_KEYS_MAX_NAME, name.length);
@@ -84,19 +84,27 @@ rl_status rl_keys_make(rl_keys *keys, rl_slice prefix, rl_slice name, rl_error *
 	return RL_OK;
 }
 
-bool rl_keys_set_permits(rl_keys *keys, int weight, int limit)
+bool rl_keys_add_queue(rl_keys *keys)
 {
-	if (weight > 0 && keys->permit_memory == NULL) {
+	if (keys->permit_memory == NULL) {
 		rl_slice tag = find_tag(keys->lock);
-		char *to = malloc(3 * (2 * keys->lock.length + sizeof("{" MARK "holders:")));
+		char *to = malloc(3 * (2 * keys->lock.length + sizeof("{" MARK "deadlines:")));
 
 		if (to == NULL) {
 			return false;
 		}
 		keys->permit_memory = to;
 		to = write_key(to, keys->lock, tag, "holders", &keys->holders);
-		to = write_key(to, keys->lock, tag, "board", &keys->board);
-		write_key(to, keys->lock, tag, "seats", &keys->seats);
+		to = write_key(to, keys->lock, tag, "queue", &keys->queue);
+		write_key(to, keys->lock, tag, "deadlines", &keys->deadlines);
+	}
+	return true;
+}
+
+bool rl_keys_set_permits(rl_keys *keys, int weight, int limit)
+{
+	if (weight > 0 && !rl_keys_add_queue(keys)) {
+		return false;
 	}
 	keys->weight = weight;
 	keys->limit = limit;

@@ -11,6 +11,9 @@ void rl_command_init_for_lock(rl_command *command, rl_script_id script, const rl
 /* The same for permits of the lock: seven keys. */
 void rl_command_init_for_permits(rl_command *command, rl_script_id script, const rl_keys *keys);
 
+/* Refreshes the queue entry of a ticket. With one more argument it removes the entry, see permit_poke.lua. */
+void rl_command_recheck(rl_command *command, const rl_keys *keys, rl_slice ticket);
+
 /* fence: compared as well; 0: not. Of permits it never is, because nobody else has their token. */
 void rl_command_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence);
 

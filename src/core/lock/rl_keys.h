@@ -21,11 +21,11 @@ typedef struct rl_keys {
 	/*
 	 * A lock has room for one holder, or for permits: any number of them (a shared lock), or so many (a semaphore).
 	 */
-	int weight;       /* how many permits a holder takes; 0: the whole lock, and what follows is not used */
+	int weight;       /* how many permits a holder takes; 0: the whole lock */
 	int limit;        /* how many there are; 0: any number */
 	rl_slice holders; /* the sorted set of those who have permits */
-	rl_slice board;   /* the list on which those wait who want one */
-	rl_slice seats;   /* how many do */
+	rl_slice queue;   /* the sorted set of waiters with a ticket */
+	rl_slice deadlines; /* when their entries expire */
 	char *permit_memory;
 } rl_keys;
 
@@ -34,6 +34,9 @@ typedef struct rl_keys {
  * prefix and name together hold "}:redislock:", which could be a helper key of another lock. Any other bytes are fine.
  */
 rl_status rl_keys_make(rl_keys *keys, rl_slice prefix, rl_slice name, rl_error *error);
+
+/* Makes the keys holders, queue and deadlines, which a lock without permits does not need. False: no memory. */
+bool rl_keys_add_queue(rl_keys *keys);
 
 /* From now on a holder takes so many permits of the lock; 0: the whole lock. False: no memory. */
 bool rl_keys_set_permits(rl_keys *keys, int weight, int limit);

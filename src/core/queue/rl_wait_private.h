@@ -1,7 +1,7 @@
 /*
- * What the three files of a waiter share, and nobody else: wait_place.c (the place in the queue: BLPOP, and what
- * leaving takes), wait_poke.c (the look at the lock now and then, on a second connection) and wait.c (the wait
- * itself).
+ * What the files of a waiter share, and nobody else: wait_place.c (the place in the queue: BLPOP, and what
+ * leaving takes), wait_poke.c (the look at the lock now and then, on a second connection), wait_cancel.c (what a
+ * waiter gives back) and wait.c (the wait itself).
  */
 #ifndef RL_WAIT_PRIVATE_H
 #define RL_WAIT_PRIVATE_H
@@ -36,6 +36,12 @@ static inline void rl_waiter_drop(const rl_waiter *waiter, rl_connection **conne
 
 /* Gives a reservation to the next waiter. */
 void rl_waiter_pass_on(rl_waiter *waiter);
+
+/* Gives back the ticket and the reservation. The waiter has at least one of them. */
+void rl_waiter_cancel(rl_waiter *waiter);
+
+/* A poke in flight could restore the entry of a waiter that has left, so this sends a cancellation behind it. */
+void rl_waiter_cancel_poke(rl_waiter *waiter);
 
 /* Takes a place in the queue. False: *wake says why the wait is over. */
 bool rl_waiter_take_place(rl_waiter *waiter, rl_wake *wake);

@@ -23,8 +23,11 @@ enum {
  */
 static bool write_own_list(const rl_waiter *waiter, rl_buffer *name)
 {
+	const rl_slice id = waiter->ticket[0] != '\0' ? rl_slice_text(waiter->ticket)
+		: rl_slice_make(waiter->place, sizeof(waiter->place));
+
 	return rl_buffer_append(name, waiter->keys->wake.data, waiter->keys->wake.length) && rl_buffer_append(name, ":", 1)
-		&& rl_buffer_append(name, waiter->place, sizeof(waiter->place));
+		&& rl_buffer_append(name, id.data, id.length);
 }
 
 /* False: the connection was dropped; see call->error. */
@@ -46,9 +49,6 @@ static bool send_block(rl_waiter *waiter)
 		rl_command_init_plain(&command, "BLPOP");
 		/* Redis looks at the own list first: a waiter that has left by then takes no wake-up off the other one. */
 		rl_command_add(&command, rl_slice_make(own.data, own.length));
-		if (waiter->keys->weight > 0 && waiter->on_board) {
-			rl_command_add(&command, waiter->keys->board);
-		}
 		rl_command_add(&command, waiter->keys->wake);
 		rl_command_add(&command, rl_slice_text(seconds));
 		/* What else goes wrong here shows in the next receive. */
@@ -68,7 +68,7 @@ bool rl_waiter_take_place(rl_waiter *waiter, rl_wake *wake)
 	rl_exchange exchange;
 
 	*wake = RL_WAKE_FAILED;
-	if (!rl_token_make(call->runtime, waiter->place)) {
+	if (waiter->ticket[0] == '\0' && !rl_token_make(call->runtime, waiter->place)) {
 		rl_error_set(call->error, RL_SYSTEM, "the system has no random bytes for a place in the queue");
 		return false;
 	}
@@ -112,8 +112,8 @@ static bool handle_block_error(rl_waiter *waiter, rl_slice text, rl_wake *wake)
 }
 
 /*
- * Reads an answer to BLPOP that is no error. A wake-up sets the reservation; the end of the time, and what was pushed
- * to the waiter's own list, do not. False: it is no answer to BLPOP.
+ * Reads an answer to BLPOP that is no error. A wake-up sets the reservation; the end of the time, and the waiter's own
+ * "leave", do not. False: it is no answer to BLPOP.
  */
 static bool read_answer(rl_waiter *waiter, const rl_reply *reply)
 {
@@ -130,9 +130,8 @@ static bool read_answer(rl_waiter *waiter, const rl_reply *reply)
 	if (rl_slice_equal(item, rl_slice_text("leave"))) {
 		return true;
 	}
-	if (memchr(item.data, '*', item.length) != NULL || (waiter->keys->weight > 0
-			&& rl_slice_equal(rl_reply_text(reply, &reply->elements[0]), waiter->keys->board))) {
-		/* Permits, and not the whole lock. */
+	if (memchr(item.data, '*', item.length) != NULL) {
+		/* Permits for a waiter of version 1.0. */
 		kind = "~";
 	}
 	if (strlen(kind) + item.length >= sizeof(waiter->reservation)) {
@@ -169,8 +168,7 @@ bool rl_waiter_check_place(rl_waiter *waiter, rl_wake *wake)
 		*wake = RL_WAKE_FAILED;
 		return false;
 	}
-	if (waiter->reservation_length > 0 && waiter->reservation[0] == '~' && waiter->keys->weight == 0) {
-		/* We want the whole lock, and stood before somebody who wants permits. */
+	if (waiter->reservation_length > 0 && waiter->reservation[0] == '~') {
 		rl_waiter_pass_on(waiter);
 	}
 	if (waiter->reservation_length == 0 && !waiter->sliced) {
@@ -191,6 +189,7 @@ static rl_connection *take_other(rl_waiter *waiter, int64_t until)
 	rl_connection *other = waiter->poker;
 	const rl_reply *nothing;
 
+	rl_waiter_cancel_poke(waiter);
 	waiter->poker = NULL;
 	if (other == NULL) {
 		other = rl_pool_take(call->runtime->connections, rl_connection_endpoint(waiter->blocked), false);
@@ -221,8 +220,6 @@ static bool ask_to_leave(rl_waiter *waiter, int64_t until)
 	if (asked) {
 		rl_command_init_script(&command, RL_SCRIPT_LEAVE);
 		rl_command_add_key(&command, rl_slice_make(own.data, own.length));
-		rl_command_add_key(&command, waiter->keys->wait);
-		rl_command_add(&command, rl_slice_text(waiter->keys->weight == 0 ? "exclusive" : waiter->on_board ? "" : "heavy"));
 		rl_connection_send(other, &command, RL_BY_TEXT, rl_waiter_now(waiter));
 	}
 	if (other != NULL) {

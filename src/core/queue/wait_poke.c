@@ -7,6 +7,8 @@ enum {
 	POKE_EVERY_US = 1000 * RL_US_PER_MS,
 	/* At least this far apart while the holder of a short lease keeps renewing it. */
 	POKE_LEAST_US = 600 * RL_US_PER_MS,
+	/* The same with a ticket: the entry of a dead waiter can expire this soon after it is first seen. */
+	QUEUED_LEAST_US = 400 * RL_US_PER_MS,
 	/* The end of a lease is known to the millisecond, give or take the way of the answer. */
 	RENEWED_US = 20 * RL_US_PER_MS,
 	/* After the end of a lease; spreads the pokes of many waiters. */
@@ -30,7 +32,7 @@ void rl_waiter_schedule_poke(rl_waiter *waiter, int64_t left_ms)
 	int64_t end = left_ms < 0 || left_ms > INT64_MAX / 2 / RL_US_PER_MS - moment ? INT64_MAX : moment + left_ms * RL_US_PER_MS;
 	/* The end that was seen before is met exactly; a lease that is being renewed is looked at less often. */
 	bool renewed = waiter->lease_end != 0 && end - RENEWED_US > waiter->lease_end;
-	int64_t least = renewed ? waiter->last_poke + POKE_LEAST_US : 0;
+	int64_t least = renewed ? waiter->last_poke + (waiter->queued ? QUEUED_LEAST_US : POKE_LEAST_US) : 0;
 
 	if (end != INT64_MAX) {
 		int64_t after = end + 2 * RL_US_PER_MS + dice(waiter, JITTER_US);
@@ -71,12 +73,8 @@ static void send_poke(rl_waiter *waiter)
 	const rl_call *call = waiter->call;
 	rl_command command;
 
-	if (waiter->keys->weight > 0) {
-		rl_command_init_for_permits(&command, RL_SCRIPT_PERMIT_POKE, waiter->keys);
-		rl_command_add_number(&command, RL_WAIT_FLAG_MS);
-		rl_command_add_number(&command, waiter->keys->limit);
-		rl_command_add_number(&command, waiter->keys->weight);
-		rl_command_add_number(&command, waiter->on_board);
+	if (waiter->ticket[0] != '\0') {
+		rl_command_recheck(&command, waiter->keys, rl_slice_text(waiter->ticket));
 	} else {
 		rl_command_init_for_lock(&command, RL_SCRIPT_POKE, waiter->keys);
 		rl_command_add_number(&command, RL_WAIT_FLAG_MS);

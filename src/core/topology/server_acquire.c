@@ -5,6 +5,7 @@
 #include "../lock/rl_commands.h"
 #include "../queue/rl_wait.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* A fence that is this far ahead of the server's clock tells that the clock was set back. */
@@ -20,12 +21,13 @@ typedef struct attempt {
 	int repeats;              /* sends of this call that were never answered */
 	bool may_wait;
 	bool names_wake;          /* the wake list is named: by a call that waits, and by one that met a reservation */
+	bool needs_ticket;        /* a writer has met permits or their queue, and joins that with its next send */
 } attempt;
 
 /* What a send found. */
 typedef struct finding {
 	rl_status status;         /* RL_OK granted, RL_NO held, or how the call ends */
-	bool ask_again;           /* it is reserved, and the wake list was not named, which tells for whom */
+	bool ask_again;           /* the script needs more keys: the wake list, or those of the queue */
 	int64_t holder_left_ms;   /* RL_NO: of the holder's lease; -1: it has none */
 } finding;
 
@@ -52,7 +54,7 @@ static void forget_last_token(attempt *attempt)
 	}
 }
 
-/* The same for permits. They have no brief form. */
+/* For permits, and for a writer in their queue. There is no brief form. */
 static void build_for_permits(const attempt *attempt, rl_slice token, rl_command *command)
 {
 	const rl_lock *lock = attempt->lock;
@@ -73,13 +75,13 @@ static void build_for_permits(const attempt *attempt, rl_slice token, rl_command
 		rl_command_add_number(command, waits ? RL_WAIT_FLAG_MS : 0);
 	}
 	rl_command_add(command, rl_slice_make(waiter->reservation, waiter->reservation_length));
-	rl_command_add(command, rl_slice_text(waiter->since));
+	rl_command_add(command, rl_slice_text(waiter->ticket));
 	if (attempt->attached != NULL) {
 		rl_command_add(command, *attempt->attached);
 	}
 	/* Who takes over wants what earlier sends of this call have taken over, and nothing else. The oldest may be forgotten. */
 	first = attempt->attached == NULL ? 0 : lock->unanswered_count - 1 - attempt->repeats;
-	for (int i = first < 0 ? 0 : first; i < lock->unanswered_count - 1; i++) {
+	for (int i = first < 0 ? 0 : first; i < lock->unanswered_count - (attempt->chosen == NULL); i++) {
 		rl_command_add(command, rl_slice_make(lock->unanswered[i], RL_TOKEN_LENGTH));
 	}
 }
@@ -172,17 +174,23 @@ static void stop_send(attempt *attempt, rl_slice token, rl_exchange *exchange)
 	abandon_send(attempt, token, exchange);
 }
 
-/* Since when one waits who wants permits, and whether on the board. Others are not told. */
-static void read_turn(rl_waiter *waiter, const rl_reply *reply)
+/* Reads what a refusal says about the queue. True: a writer must ask again, for a ticket. */
+static bool read_ticket(attempt *attempt, const rl_reply *reply)
 {
-	int64_t on_board;
+	rl_waiter *waiter = &attempt->waiter;
+	int64_t number;
 
-	if (rl_reply_number(reply, 3, 0, 1, &on_board) && reply->elements[2].type == RL_REPLY_STRING
-			&& reply->elements[2].length < sizeof(waiter->since)) {
-		waiter->on_board = on_board == 1;
-		memcpy(waiter->since, rl_reply_text(reply, &reply->elements[2]).data, reply->elements[2].length);
-		waiter->since[reply->elements[2].length] = '\0';
+	if (!rl_reply_number(reply, 2, 1, RL_FENCE_MAX, &number)) {
+		attempt->needs_ticket = false;
+	} else if (reply->elements[2].type == RL_REPLY_STRING && attempt->lock->keys.permit_memory != NULL) {
+		snprintf(waiter->ticket, sizeof(waiter->ticket), "%lld", (long long) number);
+		waiter->queued = true;
+	} else if (waiter->blocked == NULL && !attempt->needs_ticket) {
+		/* A writer that is blocked already came before the queue, and keeps that place. */
+		attempt->needs_ticket = rl_keys_add_queue(&attempt->lock->keys);
+		return attempt->needs_ticket;
 	}
+	return false;
 }
 
 static finding evaluate(attempt *attempt, rl_slice token, rl_exchange *exchange)
@@ -205,9 +213,8 @@ static finding evaluate(attempt *attempt, rl_slice token, rl_exchange *exchange)
 			return found;
 		}
 		found.status = RL_NO;
-		if (attempt->may_wait) {
-			read_turn(&attempt->waiter, exchange->reply);
-		}
+		attempt->waiter.queued = false;
+		found.ask_again = attempt->may_wait && read_ticket(attempt, exchange->reply);
 	}
 	attempt->lock->account.woken = attempt->waiter.reservation_length > 0;
 	/* The reservation was used, or is not ours any more. */
@@ -267,6 +274,8 @@ static finding try_once(attempt *attempt)
 			rl_lock_enter_process(attempt->lock, call->process);
 			attempt->repeats = 0;
 			attempt->waiter.reservation_length = 0;
+			attempt->waiter.ticket[0] = '\0';
+			attempt->waiter.queued = false;
 		}
 		if (attempt->chosen != NULL) {
 			token = *attempt->chosen;
@@ -279,7 +288,7 @@ static finding try_once(attempt *attempt)
 			}
 			token = rl_slice_make(made, RL_TOKEN_LENGTH);
 		}
-		if (attempt->lock->keys.weight > 0) {
+		if (attempt->lock->keys.weight > 0 || attempt->needs_ticket || attempt->waiter.ticket[0] != '\0') {
 			build_for_permits(attempt, token, &command);
 		} else {
 			build(attempt, token, &command);

@@ -1,6 +1,7 @@
 #include "permits.h"
 
 #include "faults.h"
+#include "permit_order.h"
 #include "profile.h"
 #include "rules.h"
 
@@ -47,6 +48,7 @@ void permits_begin(void)
 	grant_count = 0;
 	room_since = 0;
 	has_mail = false;
+	permit_order_begin(limit);
 }
 
 static holding *of(const process *process)
@@ -176,7 +178,9 @@ static rl_status acquire(process *process, int weight, int64_t wait_ms)
 	}
 	started = sim_now;
 	sim_trace("c%d: acquires %d, waiting up to %lld ms", process->id, weight, (long long) wait_ms);
+	permit_order_arrive(process, weight);
 	status = rl_lock_acquire(&holding->lock, &process->client, wait_ms, NULL, &process->error);
+	permit_order_depart(process, status);
 	if (process->dead) {
 		return RL_INTERRUPTED;
 	}
@@ -237,6 +241,9 @@ static void turn(process *process)
 	holding->relies = !shared;
 	sim_trace("c%d: becomes %s", process->id, shared ? "a reader" : "a writer");
 	status = rl_lock_turn(&holding->lock, &process->client, shared, &process->error);
+	if (shared) {
+		permit_order_downgrade();
+	}
 	if (!process->dead && status == RL_OK) {
 		got(process, started);
 	}
@@ -345,6 +352,7 @@ void permits_after_script(node *node)
 			}
 		}
 	}
+	permit_order_after_script(node, lock, holders);
 	/* Room that there has been for a while is not new. */
 	room_since = full_until > 0 ? full_until : room_since > sim_now ? sim_now : room_since;
 }

@@ -327,7 +327,12 @@ static store_text score_text(int64_t score)
 	return (store_text) {text, (size_t) snprintf(text, sizeof(text), "%lld", (long long) score)};
 }
 
-/* LRANGE 0 -1; and ZRANGE 0 0 WITHSCORES, ZRANGE -1 -1 WITHSCORES. */
+static int64_t rank(const store_key *key, store_text text)
+{
+	return is(text, "-1") ? key->item_count - 1 : number(text);
+}
+
+/* A range of ranks; with scores only ZRANGE 0 0 WITHSCORES, ZRANGE -1 -1 WITHSCORES. */
 static store_result range(store *store, const store_text *arguments, int count)
 {
 	static store_text texts[STORE_ITEMS];
@@ -345,13 +350,12 @@ static store_result range(store *store, const store_text *arguments, int count)
 		result.integer = 2;
 		return result;
 	}
-	if (count != 4 || !is(arguments[2], "0") || !is(arguments[3], "-1")) {
+	if (count != 4) {
 		stop("this range of", arguments[1]);
 	}
-	for (int i = 0; i < key->item_count; i++) {
-		texts[i] = (store_text) {key->items[i].text, strlen(key->items[i].text)};
+	for (int64_t i = rank(key, arguments[2]); i < key->item_count && i <= rank(key, arguments[3]); i++) {
+		texts[result.integer++] = (store_text) {key->items[i].text, strlen(key->items[i].text)};
 	}
-	result.integer = key->item_count;
 	return result;
 }
 
@@ -363,6 +367,12 @@ static int find_item(const store_key *key, store_text text)
 		}
 	}
 	return -1;
+}
+
+/* Members with the same score are sorted as text. */
+static bool sorts_after(const store_item *item, int64_t score, store_text member)
+{
+	return item->score != score ? item->score > score : strncmp(item->text, member.data, member.length) >= 0;
 }
 
 /* ZADD key [GT] score member ... */
@@ -388,7 +398,7 @@ static store_result add_scored(store *store, const store_text *arguments, int co
 			memmove(&key->items[at], &key->items[at + 1], sizeof(key->items[0]) * (size_t) (key->item_count - at));
 		}
 		added += at < 0;
-		for (at = key->item_count; at > 0 && key->items[at - 1].score > score; at--) {
+		for (at = key->item_count; at > 0 && sorts_after(&key->items[at - 1], score, arguments[i + 1]); at--) {
 		}
 		insert_item(key, at, arguments[i + 1], score);
 	}

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 enum {
-	STORE_KEYS = 16,
+	STORE_KEYS = 96,                   /* each ticket can have a list */
 	STORE_NAME = 80,
 	STORE_TEXT = 16 * (32 + 18) + 1,   /* what attach.lua remembers */
 	STORE_ITEMS = 100,

@@ -130,7 +130,7 @@ static void attach_takes_over_with_a_new_fence(void **state)
 	assert_null(f->lock.token);
 	/* It may be the token of a shared lock. */
 	assert_sent("1 attach lock fence attach | nobody 30000 86400000 A\n"
-		"1 permit_acquire lock fence wake wait holders board seats | B 30000 86400000 0 1 attach - - nobody\n");
+		"1 permit_acquire lock fence wake wait holders queue deadlines | B 30000 86400000 0 1 attach - - nobody\n");
 	world_pass(10 * S);
 	began = sim_now;
 	assert_int_equal(attach(f, "owner"), RL_OK);

@@ -64,14 +64,14 @@ static void the_last_try_is_made_at_the_deadline(void **state)
 	assert_sent("1 acquire lock fence wake wait | A 30000 1000000 2500 -\n"
 		"1 BLPOP wake:B wake 1.899\n"
 		"2 acquire lock fence wake | C 30000 1000000\n"
-		"2 leave+text wake:B wait | exclusive\n");
+		"2 leave+text wake:B\n");
 	assert_int_equal(node_all[0].blocked_count, 0);
 	/* It keeps the connection over which it has left, and only that one. */
 	assert_int_equal(acquire(f, 900), RL_NO);
 	assert_sent("2 acquire lock fence wake wait | D 30000 1000000 2500 -\n"
 		"2 BLPOP wake:E wake 1.899\n"
 		"3 acquire lock fence wake | F 30000 1000000\n"
-		"3 leave+text wake:E wait | exclusive\n");
+		"3 leave+text wake:E\n");
 	/* Full memory refuses the push that would end the BLPOP. The waiter hangs up. */
 	node_all[0].store.full = true;
 	began = sim_now;
@@ -271,7 +271,7 @@ static void who_is_interrupted_as_it_is_woken_passes_the_wake_up_on(void **state
 	/* The release of the reservation hands it over just like a lock. */
 	assert_sent("1 acquire lock fence wake wait | A 30000 86400000 2500 -\n"
 		"1 BLPOP wake:B wake 10.999\n"
-		"2 leave+text wake:B wait | exclusive\n"
+		"2 leave+text wake:B\n"
 		"2 release+text lock fence wake wait | handoff:4711\n");
 	world_pass(1);
 	assert_int_equal(world_redis(0, "LLEN wake").integer, 1);

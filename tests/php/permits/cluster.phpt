@@ -30,12 +30,8 @@ foreach ($ways as $way => $move) {
 		$move($key);
 		(new Queue(server: $cluster->owner($key)))->waitForBlocked(count($line));
 		same([true, true], [$holder->renew(), $holder->release()], "$way: the holder still has it, and gives it back");
-		// After the move their order is not known.
-		while ($line !== []) {
-			$in = wait_until(function () use ($line) {
-				$ready = array_map(fn (Worker $worker) => $worker->hasSpoken(), $line);
-				return array_search(true, $ready, true);
-			}, 'somebody is in');
+		// Their tickets keep the order.
+		foreach (array_keys($line) as $in) {
 			check($line[$in]->hear() > $holder->fence(), "$way: $in is in");
 			same(true, $line[$in]->ask('leave'), "$way: and gives it back");
 			unset($line[$in]);

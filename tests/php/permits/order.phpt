@@ -26,7 +26,7 @@ same(true, $holder->release(), 'the first writer leaves');
 foreach (['r1', 'r2', 'r3'] as $reader) {
 	check($line[$reader]->hear() > $holder->fence(), "$reader is in, with the others");
 }
-same(3, $queue->redis->calls()['rpush'] === 2 ? 3 : $queue->redis->calls(), 'one was called from the queue, the others together from the board');
+same(3, $queue->redis->calls()['rpush'], 'one wake-up each');
 // Who comes now stands behind the writer.
 same(null, $client->lock('job')->acquireRead(), 'the door is closed');
 $line += permit_line($queue, ['r4' => 'read', 'w2' => 'write']);

@@ -35,6 +35,5 @@ foreach (['downgrade' => 'write', 'upgrade' => 'read'] as $method => $wants) {
 	throws(RedisLock\RedisLockError::class, $short->$method(...), "$method() after release()");
 }
 done();
-?>
 --EXPECT--
 13 checks passed

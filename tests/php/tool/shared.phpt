@@ -54,7 +54,7 @@ for ($i = 0; $i < 3; $i++) {
 	$waiters[] = $waiter = new Worker('$lock = client()->semaphore("line", 3, 60.0); tell("waiting"); tell($lock->acquire(30.0)); hear();');
 	$waiter->hear();
 }
-wait_until(fn () => redis()->must('GET', side_key(lock_key('line'), 'seats')) === '3', 'they wait');
+wait_until(fn () => redis()->must('ZCARD', side_key(lock_key('line'), 'queue')) === 3, 'they wait');
 $inside = fn (): int => count(array_filter($waiters, fn (Worker $waiter) => $waiter->hasSpoken()));
 foreach ([1 => 1, 0 => 3] as $i => $served) {
 	same(0, tool(['release', 'line', '--token', $line[$i]->token()])['status'], 'permits that others wait for');

@@ -12,7 +12,10 @@ require __DIR__ . '/waiting.inc';
 $queue = new Queue();
 $holder = $queue->server->client(prefix())->lock('job', 1.5);
 $fence = $holder->acquire();
+// Starting the waiters can take longer than the lease.
+$queue->redis->must('PEXPIRE', lock_key('job'), 60000);
 $line = $queue->line(['w1', 'w2']);
+$queue->redis->must('PEXPIRE', lock_key('job'), 1500);
 $queue->redis->must('CONFIG', 'RESETSTAT');
 for ($renewals = 0, $end = hrtime(true) + 4e9; hrtime(true) < $end; $renewals++) {
 	$holder->renew() || check(false, 'it can be renewed');

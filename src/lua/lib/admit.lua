@@ -1,0 +1,126 @@
+-- Admission from the head of the queue. An admitted waiter gets a reservation of 500 ms, which it then claims.
+--include lib/proxies.lua
+--include lib/reservation_left.lua
+
+-- The wait flag describes the queue, and must be rewritten when that changes.
+local owns_flag = flag and string.find(flag, ' 0 01 ', 1, true)
+
+-- woken_for: the hand-over that the caller took off the shared wake list, if any.
+local function read_queue(limit, woken_for)
+	local handed_over = state and string.sub(state, 1, 8) == 'handoff:'
+	local claimed = handed_over and state == woken_for
+	-- Redis serves that list in order, so no writer without a ticket is ahead of the caller.
+	local no_writers = claimed or handed_over and redis.call('LLEN', wake) > 0 or woken_for and not (state or owns_flag)
+	read_heads()
+	if handed_over and not no_writers then
+		reservation_left(lock)
+	elseif no_writers then
+		state, owns_flag = false, true
+		if heads[WRITERS - WHOLE_LOCK] then
+			dequeue(heads[WRITERS - WHOLE_LOCK].member)
+			read_heads()
+		end
+	end
+	if flag and not string.find(flag, '000 0 01 ', 1, true) then
+		import_waiters(flag, limit, not no_writers or claimed and flag == '1')
+	end
+end
+
+-- The heads of the groups by ticket. The caller is not stored while its script runs.
+local function candidates(caller)
+	local list, rival = {}, caller and heads[caller.group]
+	if caller and not (rival and rival.ticket < caller.ticket) then
+		list[1] = caller
+	end
+	for _, head in pairs(heads) do
+		if head ~= rival or head.ticket < caller.ticket then
+			list[#list + 1] = head
+		end
+	end
+	if list[2] then
+		table.sort(list, function(a, b) return a.ticket < b.ticket end)
+	end
+	return list
+end
+
+-- A waiter passes an earlier one only if that one would fit under the later one's limit.
+local function next_entry(caller)
+	local weight = 0
+	for _, entry in ipairs(candidates(caller)) do
+		if entry.weight == 0 or used == 0 then
+			return not state and entry
+		end
+		weight = math.max(weight, entry.weight)
+		if entry.limit == 0 or used + weight <= entry.limit then
+			return entry
+		end
+	end
+end
+
+local function reserve_for(entry)
+	dequeue(entry.member)
+	owns_flag = true
+	if entry.kind then
+		heads[entry.group] = nil
+		return reserve_for_proxy(entry)
+	end
+	add_holder(reservation_of(entry.ticket, entry.weight), entry.weight, 500)
+	notify(wake .. ':' .. entry.ticket, entry.ticket)
+end
+
+local function admit_readers()
+	local head = heads[READERS]
+	for _, member in ipairs(head and redis.call('ZRANGE', queue, head.first, head.last) or {}) do
+		reserve_for(entry_of(member))
+	end
+end
+
+-- Admits everybody whose turn it is; the caller by calling grant(). Returns the caller if it has to wait.
+local function admit(caller, grant)
+	local entry = next_entry(caller)
+	while entry do
+		if entry.group == READERS then
+			admit_readers()
+		elseif entry ~= caller then
+			reserve_for(entry)
+		end
+		if entry == caller or caller and entry.group == READERS and caller.group == READERS then
+			grant(caller)
+			caller = nil
+		end
+		read_heads()
+		entry = next_entry(caller)
+	end
+	return caller
+end
+
+-- Stores the caller, if it waits, and the wait flag. Returns the ms until something may change without a release.
+local function write_queue(caller)
+	local list = candidates(caller)
+	local left = 0
+	if caller then
+		enqueue(caller.member, caller.group, ms + TICKET_MS)
+		left = used > 0 and redis.call('ZRANGE', holders, '0', '0', 'WITHSCORES')[2] - ms or redis.call('PTTL', lock)
+	end
+	for _, entry in ipairs(list) do
+		owns_flag = owns_flag or not entry.kind
+		left = math.min(left, entry.left or left)
+	end
+	if list[1] and used == 0 and not list[1].kind then
+		-- release.lua wakes this ticket, so the flag must not outlast the queue.
+		redis.call('SET', wait, fresh_flag .. list[1].ticket, 'PX', TICKET_MS)
+	elseif owns_flag and list[1] then
+		if flag ~= fresh_flag .. '0' then
+			redis.call('SET', wait, fresh_flag .. '0', 'PX', '2500')
+		end
+	elseif owns_flag and flag then
+		redis.call('SET', wait, '0 0 0 0 0', 'KEEPTTL')
+	end
+	if not state and flag then
+		-- A waiter without a ticket may have gone unnoticed. If there is none, anybody can take this hand-over.
+		reserve_for_proxy({kind = WHOLE_LOCK, weight = 0})
+	elseif not state then
+		redis.call('DEL', lock)
+	end
+	return left
+end

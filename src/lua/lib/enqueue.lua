@@ -1,0 +1,14 @@
+-- What it takes to join the queue. lib/queue.lua has the rest.
+--include lib/holders.lua
+
+-- How long an entry lasts. Waiters recheck at least once a second.
+local TICKET_MS = 1400
+-- The wait flag, and how it begins if the queue was checked within this tenth of a second.
+local flag, fresh_flag = redis.call('GET', wait), string.sub(now_text, 1, -6) .. '00000 0 01 0 '
+
+local function enqueue(member, group, deadline)
+	redis.call('ZADD', queue, group, member)
+	redis.call('ZADD', deadlines, deadline, member)
+	redis.call('PEXPIRE', queue, '1400')
+	redis.call('PEXPIRE', deadlines, '1400')
+end

@@ -1,0 +1,144 @@
+#include "permit_order.h"
+
+#include "faults.h"
+#include "profile.h"
+
+#include <string.h>
+
+enum {
+	MOST_WEIGHT = 4,
+	MESSAGES = 40
+};
+
+typedef struct waiter {
+	int64_t arrived;
+	int64_t overtaken_at; /* 0: never */
+	int weight;
+	int heaviest;     /* of this waiter and those before it */
+	unsigned earlier; /* a bit for each process before it */
+	bool waits;
+	bool behind_reader; /* later readers may enter together with that one */
+} waiter;
+
+static waiter waiters[SIM_CLIENTS];
+static int limit;
+/* Since when each weight has fitted. It may be in the future. */
+static int64_t fits_since[MOST_WEIGHT + 1];
+
+void permit_order_begin(int permits)
+{
+	memset(waiters, 0, sizeof(waiters));
+	memset(fits_since, 0, sizeof(fits_since));
+	limit = permits;
+}
+
+/* Calls closer together than this can reach the server in either order. */
+static int64_t margin(void)
+{
+	return 50 * SIM_MS + MESSAGES * sim_profile.delay_most;
+}
+
+static bool is_well(const process *caller, int64_t since)
+{
+	return !caller->dead && !caller->paused && !caller->was_forked && caller->disturbed_until < since;
+}
+
+static bool is_calm(int64_t since)
+{
+	return !sim_profile.overloaded && sim_profile.faults == 0 && !sim_profile.no_blpop
+		&& sim_profile.most_connections > SIM_CLIENTS * 4 && faults_calm_since() < since;
+}
+
+static void put_behind(waiter *later, int id)
+{
+	later->earlier |= 1U << id;
+	later->heaviest = waiters[id].weight > later->heaviest ? waiters[id].weight : later->heaviest;
+	later->behind_reader = later->behind_reader || (limit == 0 && waiters[id].weight > 0);
+}
+
+void permit_order_arrive(const process *caller, int weight)
+{
+	waiters[caller->id] = (waiter) {.waits = true, .weight = weight, .heaviest = weight, .arrived = sim_now};
+	for (int i = 0; i < SIM_CLIENTS; i++) {
+		if (i != caller->id && waiters[i].waits) {
+			put_behind(&waiters[caller->id], i);
+			if (sim_now - waiters[i].arrived <= margin()) {
+				put_behind(&waiters[i], caller->id);
+			}
+		}
+	}
+}
+
+void permit_order_downgrade(void)
+{
+	for (int i = 0; i < SIM_CLIENTS; i++) {
+		waiters[i].behind_reader = true;
+	}
+}
+
+static void check(const process *caller, const waiter *self)
+{
+	const int64_t fits = fits_since[limit > 0 ? self->heaviest : 1];
+	const int64_t idle = sim_now - (fits > self->arrived ? fits : self->arrived);
+	int64_t allowed = SIM_S + margin();
+
+	for (int i = 0; i < SIM_CLIENTS; i++) {
+		if ((self->earlier >> i & 1U) != 0 && !is_well(&process_all[i], self->arrived - 2 * SIM_S)) {
+			allowed += 500 * SIM_MS;
+		}
+	}
+	if (self->overtaken_at != 0 && sim_now - self->overtaken_at > margin() && !self->behind_reader) {
+		sim_break("order: a later caller passed c%d at %.6f", caller->id, (double) self->overtaken_at / SIM_S);
+	} else if (idle > allowed) {
+		sim_break("order: c%d and those before it have fitted for %.3f s", caller->id, (double) idle / SIM_S);
+	}
+}
+
+void permit_order_depart(const process *caller, rl_status status)
+{
+	waiter *self = &waiters[caller->id];
+
+	/* The entry of a dead waiter stays in the queue. */
+	self->waits = caller->dead;
+	if ((status == RL_OK || status == RL_NO) && is_calm(self->arrived) && is_well(caller, self->arrived)) {
+		check(caller, self);
+	}
+	/* A writer's first try takes a lock whose lease has just expired, so only grants of permits count. */
+	for (int i = 0; status == RL_OK && self->weight > 0 && i < SIM_CLIENTS; i++) {
+		if (waiters[i].waits && waiters[i].overtaken_at == 0 && waiters[i].arrived + margin() < self->arrived) {
+			waiters[i].overtaken_at = sim_now;
+		}
+	}
+}
+
+/* When enough leases will have ended for the weight to fit; 0: it fits now. A shared lock must be empty. */
+static int64_t full_until(node *server, const store_key *lock, const store_key *holders, int weight)
+{
+	int used = 0;
+
+	if (lock == NULL || memcmp(lock->text, "handoff:", 8) == 0) {
+		return 0;
+	}
+	if (memcmp(lock->text, "shared:", 7) != 0) {
+		return node_when_over(server, lock->expires_ms);
+	}
+	for (int i = holders == NULL ? 0 : holders->item_count; i-- > 0;) {
+		const store_item *permit = &holders->items[i];
+
+		if (permit->text[0] != '~' && permit->score >= server->store.time_us / 1000 && ++used + weight > limit) {
+			return node_when_over(server, permit->score);
+		}
+	}
+	return 0;
+}
+
+void permit_order_after_script(node *server, const store_key *lock, const store_key *holders)
+{
+	for (int weight = 1; weight <= MOST_WEIGHT; weight++) {
+		const int64_t until = full_until(server, lock, holders, weight);
+
+		if (until > 0 || fits_since[weight] > sim_now) {
+			fits_since[weight] = until > 0 ? until : sim_now;
+		}
+	}
+}
