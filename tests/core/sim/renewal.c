@@ -160,6 +160,21 @@ static void renew_for_longer(process *process, lease *lease)
 		3 * sim_profile.lease_ms[0], &process->error);
 }
 
+/* A connection that breaks under a command says nothing against its master, so the repeat must go there at once. */
+static void renew_through_reset(process *process, lease *lease)
+{
+	const int64_t deadline = sim_now + 200 * SIM_MS;
+
+	if (!sim_profile.sharded || deadline > incident_start() || sim_broken() != NULL) {
+		return;
+	}
+	node_cut_connections(&node_all[cluster_shard(text_of(lease->lock.keys.lock))], false);
+	if (rl_lock_renew(&lease->lock, lease->client, sim_profile.lease_ms[0], &process->error) != RL_OK
+		|| sim_now > deadline) {
+		sim_break("recovery: a reset connection keeps the holder from its healthy master");
+	}
+}
+
 static void keep_renewing(process *process, lease *leases, int count, int64_t until)
 {
 	while (sim_now < until && sim_broken() == NULL) {
@@ -189,6 +204,9 @@ static void hold(process *process)
 	for (int i = 0; i < count; i++) {
 		leases[i].client = clients[sim_profile.replicas > 0 && sim_chance(25)];
 		take(process, &leases[i], i);
+	}
+	if (sim_chance(25)) {
+		renew_through_reset(process, &leases[0]);
 	}
 	keep_renewing(process, leases, count, incident_start() + SIM_MS);
 	if (sim_profile.replicas > 0 && sim_broken() == NULL && sim_chance(50)) {
