@@ -89,6 +89,7 @@ array_map($fates['drop all packets'], $old);
 $addresses = $move();
 $redis->must('DEL', lock_key($names[1]));
 check($waiter->hear() > 0, 'a waiter follows too');
+wait_until_free($names[1], $redis);
 
 $bySocket = new RedisLock\Client($cluster->nodes[0]->dsn(), prefix(), timeout: 30.0);
 $locksEverywhere($bySocket, 'a socket file leads on to TCP');
