@@ -68,7 +68,8 @@ static void turn(zval *this, zval *return_value, bool shared)
 	if (lock == NULL) {
 		return;
 	}
-	if (is_lost(lock)) {
+	/* From upgrade(), null promises that we still read: a caller that retries on it would never stop. */
+	if (shared && is_lost(lock)) {
 		ZVAL_NULL(return_value);
 	} else if (!rl_lock_is_held(&lock->core, lock->client) || (lock->core.keys.weight > 0) == shared) {
 		zend_throw_error(redislock_ce_error, "RedisLock::%s(): this object does not hold the %s lock", method,

@@ -46,7 +46,7 @@ final class RedisLock implements RedisLock\ReadWriteMutex
 	/** @param int $weight 1: become a shared lock; 0: the exclusive one */
 	private function turn(string $method, string $kind, int $weight): ?int
 	{
-		if (!$this->isHeld() && !$this->isGivenUp && $this->acquiredBy === getmypid()) {
+		if ($method === 'downgrade' && !$this->isHeld() && !$this->isGivenUp && $this->acquiredBy === getmypid()) {
 			return null;
 		}
 		if (!$this->isHeld() || $this->weight === $weight) {

@@ -222,7 +222,7 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 
 	private function turn(string $method, string $from, int $permits): ?int
 	{
-		if (!$this->isHeld() && !$this->isGivenUp && $this->fence !== null) {
+		if ($method === 'downgrade' && !$this->isHeld() && !$this->isGivenUp && $this->fence !== null) {
 			return null;
 		}
 		if (!$this->isHeld() || $this->owned['permits'] === $permits) {

@@ -1,5 +1,5 @@
 --TEST--
-synchronizedRead() runs a callback as a reader; upgrade() and downgrade() of a lost lock return null
+synchronizedRead() runs a callback as a reader; downgrade() of a lost lock returns null, and upgrade() throws
 --EXTENSIONS--
 redislock
 --SKIPIF--
@@ -24,16 +24,20 @@ throws(RedisLock\LostException::class, fn () => $lock->synchronizedRead($lose), 
 throws(ValueError::class, fn () => $lock->synchronizedRead(fn () => 1, grace: -1.0), 'checks the grace time');
 
 foreach (['downgrade' => 'write', 'upgrade' => 'read'] as $method => $wants) {
+	$refuses = fn (RedisLock $lock, string $when) => $method === 'downgrade'
+		? same(null, $lock->downgrade(), "downgrade() $when")
+		: throws(RedisLock\RedisLockError::class, $lock->upgrade(...), "upgrade() $when");
 	take($lock, $wants, 30.0);
 	$lose();
-	same([false, null], [$lock->renew(), $lock->$method()], "$method() after a known loss");
+	same(false, $lock->renew(), 'the loss is known');
+	$refuses($lock, 'after a known loss');
 	$short = $client->lock($method, 0.2);
 	take($short, $wants, 30.0);
 	wait_until(fn () => !$short->isHeld(), 'the lease ends');
-	same(null, $short->$method(), "$method() after the lease");
+	$refuses($short, 'after the lease');
 	$short->release();
 	throws(RedisLock\RedisLockError::class, $short->$method(...), "$method() after release()");
 }
 done();
 --EXPECT--
-13 checks passed
+15 checks passed
