@@ -127,8 +127,12 @@ rl_status php_redislock_acquire(php_redislock_lock *lock, bool shared, int64_t w
 
 rl_status php_redislock_turn(php_redislock_lock *lock, bool shared, rl_error *error)
 {
-	rl_status status = rl_lock_turn(&lock->core, lock->client, shared, error);
+	rl_status status;
 
+	if (!php_redislock_holder_log_in(&lock->holder, error)) {
+		return error->status;
+	}
+	status = rl_lock_turn(&lock->core, lock->client, shared, error);
 	/* Also if it could not be turned: it is as it was, and goes on. Its time does not begin anew. */
 	return rl_lock_is_held(&lock->core, lock->client) && php_redislock_holder_keep(&lock->holder, error) != RL_OK
 		? RL_SYSTEM : status;

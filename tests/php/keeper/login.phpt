@@ -49,6 +49,10 @@ foreach (['lock', 'set'] as $name) {
 	$redis->must('CLIENT', 'KILL', 'USER', 'app');
 	$awaitRenewal($name, "$name: renew() has handed over the new credential");
 }
+$rotate('for downgrade');
+$holders['lock']->downgrade();
+$redis->must('CLIENT', 'KILL', 'USER', 'app');
+$awaitRenewal('set', 'so has downgrade()');
 same(array_keys($holders), $held(), 'all are held');
 
 $rotate('last');
