@@ -380,6 +380,7 @@ PHP_METHOD(RedisLock_LockSet, synchronized)
 		rl_lock_end_keeping(&set->core.locks[i]);
 		set->core.locks[i].valid_until = 0;
 	}
+	set->holder.given_up = true;
 	if (!was_held && EG(exception) == NULL) {
 		php_redislock_throw_lost(LOST_AT_RETURN, return_value);
 	}

@@ -93,6 +93,7 @@ final class LockSet implements MutexSet
 			$result = $this->callGuarded($callback, $fences);
 		} catch (\Throwable $thrown) {
 			$this->abandon();
+			$this->isGivenUp = true;
 			throw $thrown;
 		} finally {
 			unset(self::$inside[spl_object_id($this)]);

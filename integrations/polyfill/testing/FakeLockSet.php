@@ -53,6 +53,7 @@ final class FakeLockSet implements MutexSet
 			$result = $this->guard($callback);
 		} finally {
 			$wasHeld = $this->isGivenUp || $this->giveBack();
+			$this->isGivenUp = true;
 		}
 		return $wasHeld ? $result : throw self::lostAtReturn($result);
 	}

@@ -32,6 +32,7 @@ foreach (KINDS as $kind) {
 	same(['while held' => [false, false], 'another fiber' => false, 'clean-up' => [true, false]], $log, $kind);
 	same([false, false], [$lock->wasInterrupted(), stops($lock->checkpoint(...))], "$kind: after the callback");
 	same(false, $lock->synchronized(fn () => stops($lock->assertHeld(...)), 30.0, INF), "$kind: the next job");
+	throws(RedisLock\RedisLockError::class, fn () => $lock->guard($job), "$kind: guard() after synchronized()");
 
 	$released = fn () => [$lock->release(), stops($lock->checkpoint(...)), stops($lock->assertHeld(...))];
 	same([true, false, true], $lock->synchronized($released, 30.0), "$kind: released by the job");
@@ -47,4 +48,4 @@ wait_until_free('short');
 throws(LostException::class, $lock->checkpoint(...), 'without renewFor and a callback', 'its lease has expired');
 done();
 --EXPECT--
-41 checks passed
+45 checks passed
