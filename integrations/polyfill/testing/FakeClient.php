@@ -55,7 +55,13 @@ final class FakeClient implements LockProvider
 	/** Lets so many seconds pass. */
 	public function advance(float $seconds): void
 	{
+		$this->renewInBackground();
 		$this->passed += (int) round($seconds * 1e6);
+		$this->renewInBackground();
+	}
+
+	private function renewInBackground(): void
+	{
 		foreach ($this->locks as $lock => $_) {
 			$lock->renewInBackground();
 		}

@@ -35,6 +35,8 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 	/** When the renewal thread of a real lock would last have reached Redis. */
 	private int $renewedAt = 0;
 
+	private bool $sawOutage = false;
+
 	private readonly int $lease;
 
 	private readonly int $renewFor;
@@ -179,6 +181,11 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 	/** @internal What the renewal thread would have found out by now. */
 	public function renewInBackground(): void
 	{
+		// The test's own clock may have moved before the outage began, so it counts from when we first see it.
+		if ($this->client->failure !== null && !$this->sawOutage) {
+			$this->renewedAt = $this->client->now();
+		}
+		$this->sawOutage = $this->client->failure !== null;
 		$elapsed = ($this->client->now() - $this->renewedAt) / 1e6;
 		if ($this->renewFor === 0 || ($this->owned['until'] ?? 0) <= $this->client->now() || $elapsed < $this->ttl / 3 - 1e-6) {
 			return;

@@ -147,6 +147,21 @@ final class FakeClientTest extends TestCase
 		}
 	}
 
+	public function testAnOutageIsNotBackdated(): void
+	{
+		$now = new \DateTime();
+		$clock = $this->createStub(ClockInterface::class);
+		$clock->method('now')->willReturnCallback(fn () => \DateTimeImmutable::createFromMutable($now));
+		$client = new FakeClient($clock);
+		$lock = $client->lock('a', 30.0, renewFor: 3600.0);
+		$lock->acquire();
+		$now->modify('+60 seconds');
+		$client->failure = new ConnectionException('down');
+		$this->assertTrue($lock->isHeld());
+		$now->modify('+30 seconds');
+		$this->assertFalse($lock->isHeld());
+	}
+
 	public function testOnlyALongOutageEndsASelfRenewingLock(): void
 	{
 		$client = $this->client('fake');
