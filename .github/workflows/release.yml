@@ -1,9 +1,5 @@
 # A tag makes a release: the PECL package, which is PIE's source package as well, and files for machines without a compiler.
-# PIE looks for a file with the name of the tag in it. So the tag is the version, without a "v".
-#
-# Each Composer package is attached as a zip, and pushed to a repository named like this one plus "-cli", "-laravel",
-# "-pdo", "-polyfill", "-stubs" or "-symfony", for Packagist to read. Create those repositories first, and the secret
-# PACKAGES_TOKEN that may write to them. After a release, add it to tests/system/compatibility/releases.
+# CONTRIBUTING.md has the steps, and the repositories and the secret that this needs.
 name: Release
 
 on:

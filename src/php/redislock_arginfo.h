@@ -1,5 +1,5 @@
 /* This is a generated file, edit the .stub.php file instead.
- * Stub hash: 645883819096c86b64931d667d6d8b1b35092a1a */
+ * Stub hash: 28b397092a2ebae73d6a9a1df0346226a532dccd */
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock___construct, 0, 0, 1)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)

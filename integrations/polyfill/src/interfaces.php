@@ -251,10 +251,10 @@ if (!interface_exists(ReadWriteMutex::class, false)) {
 		/**
 		 * Makes an exclusive lock of a shared one, if nobody else shares it. Nobody can come in between.
 		 *
-		 * @return int|null the new fence; null: others share the lock, and so do we still; or we have lost it
+		 * @return int|null the new fence; null: others share the lock, and so do we still
 		 * @phpstan-return int<1, max>|null
 		 * @psalm-return int<1, max>|null
-		 * @throws RedisLockError if this object has not acquired a shared lock, or has released it
+		 * @throws RedisLockError if this object does not hold a shared lock
 		 * @throws FailureException if Redis could not serve the call
 		 * @phpstan-impure
 		 */
