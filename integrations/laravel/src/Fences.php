@@ -5,6 +5,7 @@ namespace RedisLock\Laravel;
 
 use Illuminate\Events\CallQueuedListener;
 use LogicException;
+use RedisLock\GuardedMutex;
 use RedisLock\LostException;
 use RedisLock\Mutex;
 use RedisLock\Semaphore;
@@ -71,10 +72,11 @@ final class Fences
 	{
 		try {
 			$inTime = $lock->isHeld();
+			$reason = !$inTime && !$told && (Extension::renews() || $worked < $lease) ? self::reasonOfLoss($lock) : null;
 			if (!$lock->release() && !$told) {
 				report(new LostException("The lock \"$name\" was lost before the job was done: " . ($inTime
 					? 'its lease had not expired, so somebody released it by force, or Redis lost it (see "redislock doctor")'
-					: sprintf('after %.1f s its lease of %s s was over, and it %s', $worked, $lease, Extension::renews()
+					: $reason ?? sprintf('after %.1f s its lease of %s s was over, and it %s', $worked, $lease, Extension::renews()
 						? 'could not be renewed. A longer one, with expireAfter(), survives longer failures'
 						: 'does not renew itself, because ' . (extension_loaded('redislock') ? 'the setting redislock.login is used with version 1.0.0 of the extension' : 'the extension is missing')
 							. '. Without expireAfter() it lasts until the timeout of the job, if it has one'))
@@ -148,6 +150,19 @@ final class Fences
 					self::giveBack($lock, (string) $name);
 				}
 			}
+		}
+	}
+
+	/** Only the lock knows whether its lease expired or a renewal found it gone. */
+	private static function reasonOfLoss(Mutex|LocalFence $lock): ?string
+	{
+		try {
+			if ($lock instanceof GuardedMutex) {
+				$lock->assertHeld();
+			}
+			return null;
+		} catch (LostException $lost) {
+			return lcfirst($lost->getMessage());
 		}
 	}
 

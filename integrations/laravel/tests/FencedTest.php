@@ -274,6 +274,15 @@ final class FencedTest extends QueueTestCase
 		$this->assertStringContainsString('its lease had not expired, so somebody released it by force', $reports[0]->getMessage());
 	}
 
+	public function testAForcedReleaseThatARenewalFoundIsNotReportedAsExpiry(): void
+	{
+		$reports = $this->collectReports();
+		(new Fenced('a'))->handle(new FencedJob('a'), fn ($job) => [Cache::lock('a')->forceRelease(), $job->renewFence()]);
+		$this->assertCount(1, $reports);
+		$this->assertStringContainsString('not ours any more', $reports[0]->getMessage());
+		$this->assertStringNotContainsString('was over', $reports[0]->getMessage());
+	}
+
 	public function testRenewing(): void
 	{
 		$job = new FencedJob('a', [['renew 500', 'await go']]);
