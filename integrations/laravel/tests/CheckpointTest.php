@@ -21,6 +21,7 @@ use Illuminate\Support\Facades\Queue;
 use Illuminate\Support\Facades\Redis;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\Group;
+use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 use RedisLock\LostException;
@@ -148,13 +149,86 @@ final class CheckpointTest extends QueueTestCase
 		$this->assertSame([0, ['caller']], [DB::transactionLevel(), self::notes()]);
 	}
 
+	public function testNoCommitAfterALoss(): void
+	{
+		$manual = fn ($work) => [DB::beginTransaction(), $work(), DB::commit()];
+		$inFinally = function ($work) {
+			try {
+				DB::beginTransaction();
+				DB::transaction($work);
+			} finally {
+				DB::commit();
+			}
+		};
+		$complete = fn () => [self::note('all'), DB::afterCommit(fn () => self::note('after')), $this->lose()];
+		$cases = [
+			fn () => DB::transaction($this->writeHalf(...), 3),
+			fn () => DB::transaction($complete),
+			fn () => $manual($this->writeHalf(...)),
+			fn () => $manual($complete),
+			fn () => $inFinally($this->writeHalf(...)),
+			fn () => $inFinally(fn () => [$this->lose(), self::note('late')]),
+		];
+		foreach ($cases as $case) {
+			$this->assertSame('stopped', $this->fenced(function () use ($case) {
+				try {
+					$case();
+				} catch (LostException) {
+					$this->assertSame([0, false], [DB::transactionLevel(), DB::getPdo()->inTransaction()]);
+					DB::transaction(fn () => self::note('cleanup'));
+				}
+			}));
+		}
+		$this->assertSame(array_fill(0, count($cases), 'cleanup'), self::notes());
+	}
+
+	public function testACallerCannotCommitHalfOfASynchronousJob(): void
+	{
+		DB::beginTransaction();
+		$this->fenced(fn () => DB::transaction($this->writeHalf(...)));
+		$this->assertInstanceOf(LostException::class, rescue(fn () => DB::commit(), fn ($lost) => $lost, false));
+		DB::transaction(fn () => self::note('next'));
+		$this->assertSame(['next'], self::notes());
+	}
+
+	#[TestWith(['release', 'database', [null], []])]
+	#[TestWith(['delete', 'database', [], []])]
+	#[TestWith(['fail', 'database', [], ['failed']])]
+	#[TestWith(['fail', 'redis', [], ['failed']])]
+	public function testTheRollbackKeepsTheJobsDecision(string $method, string $queue, array $jobs, array $notes): void
+	{
+		$this->useQueue($queue);
+		dispatch(new FreeJob('b'));
+		$this->job->job = Queue::pop();
+		Queue::failing(fn () => self::note('failed'));
+		$this->assertSame('done', $this->fenced(function () use ($method) {
+			try {
+				DB::beginTransaction();
+				$this->writeHalf();
+				self::note('late');
+			} catch (LostException) {
+				$this->job->$method();
+				self::note('still in the transaction');
+			}
+		}));
+		$this->assertSame([$jobs, $notes], [DB::table('jobs')->pluck('reserved_at')->all(), self::notes()]);
+		$this->assertSame([0, false], [DB::transactionLevel(), DB::getPdo()->inTransaction()]);
+	}
+
+	public function testAJobThatHasDeletedItselfCommitsCompleteWork(): void
+	{
+		$this->job->job = new FakeJob();
+		$this->fenced(fn () => DB::transaction(fn () => [self::note('all'), $this->lose(), $this->job->delete()]));
+		$this->assertSame(['all'], self::notes());
+	}
+
 	public function testCommittedDataKeepsItsAfterCommitWork(): void
 	{
 		$this->useQueue('database');
 		$this->assertSame('done', $this->fenced(fn () => DB::transaction(function () {
+			DB::afterCommit(fn () => $this->lose());
 			dispatch(new FreeJob('b'))->afterCommit();
-			DB::afterCommit(fn () => self::note('committed'));
-			$this->lose();
+			DB::afterCommit(fn () => DB::transaction(fn () => self::note('committed')));
 		})));
 		$this->assertSame([['committed'], 1], [self::notes(), $this->jobsInQueue()]);
 	}
@@ -229,6 +303,13 @@ final class CheckpointTest extends QueueTestCase
 		} catch (LostException) {
 			return 'stopped';
 		}
+	}
+
+	private function writeHalf(): void
+	{
+		self::note('first half');
+		$this->lose();
+		rescue(fn () => self::note('second half'), report: false);
 	}
 
 	private function lose(string $name = 'a'): void

@@ -82,6 +82,7 @@ final class LostLockTest extends QueueTestCase
 	#[TestWith(['raw clients', 'redis', 'phpredis'])]
 	#[TestWith(['raw clients', 'database', 'predis'])]
 	#[TestWith(['swallow', 'redis', 'predis'])]
+	#[TestWith(['commit in finally', 'database', 'predis'])]
 	#[TestWith(['nested', 'redis', 'predis'])]
 	public function testAnInterruptedWorkerRecordsTheFailureAndExits(string $step, string $queue, string $client): void
 	{

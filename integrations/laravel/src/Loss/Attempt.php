@@ -38,7 +38,9 @@ final class Attempt
 		$worker = WorkerProcess::current();
 		$levels = DatabaseConnections::transactionLevels();
 		// Version 1.0.0 of the extension has no checkpoints, and always interrupts.
-		$checkpoints = $this->lock instanceof GuardedMutex ? new Checkpoints($this->lock, $loginEvery) : null;
+		$checkpoints = $this->lock instanceof GuardedMutex
+			? new Checkpoints($this->lock, $loginEvery, $levels, static fn (): bool => self::isSettled($job))
+			: null;
 		$returned = [];
 		$work = static function () use ($next, $job, &$returned): void {
 			$returned = [$next($job)];

@@ -43,24 +43,32 @@ final class Checkpoints
 	/** The first exception that a checkpoint threw into the job. */
 	public ?LostException $thrown = null;
 
-	private bool $redisWasReset = false;
+	private bool $interruptionHandled = false;
 
 	private float $loginAt;
 
-	/** @param float $loginEvery seconds between two refreshes of a rotating password; INF: there is none */
-	public function __construct(private readonly GuardedMutex $lock, private readonly float $loginEvery)
-	{
+	/**
+	 * @param float $loginEvery seconds between two refreshes of a rotating password; INF: there is none
+	 * @param array<string, int> $levels the transaction levels before the job
+	 * @param Closure(): bool $isSettled whether the job has called release(), delete() or fail()
+	 */
+	public function __construct(
+		private readonly GuardedMutex $lock,
+		private readonly float $loginEvery,
+		private readonly array $levels,
+		private readonly Closure $isSettled,
+	) {
 		$this->loginAt = hrtime(true) / 1e9 + $loginEvery;
 	}
 
 	/** @throws LostException if the running job, or one that runs it synchronously, has lost a lock */
-	public static function reach(): void
+	public static function reach(bool $atCommit = false): void
 	{
+		self::handleInterruptions();
 		foreach (self::$active as $job) {
-			if (!$job->redisWasReset && $job->lock->wasInterrupted()) {
-				// Catch blocks, inner middleware and a nested job's failed() use the cache before the worker retires.
-				$job->redisWasReset = true;
-				RedisConnections::reset(interrupted: true);
+			if ($atCommit && ($job->isSettled)()) {
+				// No retry may come to redo the work, and the transaction may hold the queue's own writes.
+				continue;
 			}
 			try {
 				$job->lock->checkpoint(inDestructor: true);
@@ -68,8 +76,23 @@ final class Checkpoints
 			} catch (LostException $lost) {
 				if (self::mayStop($lost)) {
 					$job->thrown ??= $lost;
+					Transactions::markRollbackOnly($job->levels, $lost);
 					throw $lost;
 				}
+			}
+		}
+	}
+
+	/** An interruption passes no hook, so the first hook after it catches up. */
+	public static function handleInterruptions(): void
+	{
+		foreach (self::$active as $job) {
+			if (!$job->interruptionHandled && $job->lock->wasInterrupted()) {
+				$job->interruptionHandled = true;
+				$cause = new LostException('The job lost its lock and was interrupted during this transaction');
+				Transactions::markRollbackOnly($job->levels, $cause);
+				// Catch blocks, inner middleware and a nested job's failed() use the cache before the worker retires.
+				RedisConnections::reset(interrupted: true);
 			}
 		}
 	}
@@ -82,6 +105,7 @@ final class Checkpoints
 			$this->lock->guard($job, $grace);
 		} finally {
 			unset(self::$active[spl_object_id($this)]);
+			Transactions::afterJob();
 		}
 	}
 

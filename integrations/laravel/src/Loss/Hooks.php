@@ -14,9 +14,13 @@ use Illuminate\Contracts\Events\Dispatcher;
 use Illuminate\Contracts\Queue\ShouldBeUnique;
 use Illuminate\Database\Connection;
 use Illuminate\Database\Events\ConnectionEstablished;
+use Illuminate\Database\Events\TransactionCommitted;
+use Illuminate\Database\Events\TransactionCommitting;
+use Illuminate\Database\Events\TransactionRolledBack;
 use Illuminate\Http\Client\Events\RequestSending;
 use Illuminate\Mail\Events\MessageSending;
 use Illuminate\Notifications\Events\NotificationSending;
+use Illuminate\Queue\Events\JobFailed;
 use Illuminate\Queue\Events\QueueFailedOver;
 use Illuminate\Queue\Queue;
 use Illuminate\Redis\Events\CommandExecuted;
@@ -49,6 +53,15 @@ final class Hooks
 	{
 		$events->listen(self::EVENTS, static fn () => Checkpoints::reach());
 		$events->listen(ConnectionEstablished::class, static fn ($event) => self::hook($event->connection));
+		$events->listen(TransactionCommitting::class, static fn ($event) => self::beforeCommit($event->connection));
+		$events->listen(TransactionCommitted::class, static function (TransactionCommitted $event): void {
+			Transactions::afterCommit($event->connection);
+		});
+		$events->listen(TransactionRolledBack::class, static function (TransactionRolledBack $event): void {
+			Transactions::afterRollback($event->connection);
+		});
+		// A wildcard listener runs last, so after the worker has written to failed_jobs.
+		$events->listen(JobFailed::class . '*', static fn () => Transactions::reopen());
 		$events->listen(CommandExecuted::class, static function (CommandExecuted $event): void {
 			RedisConnections::track($event);
 			if (RedisConnections::mayStopAfter($event)) {
@@ -85,7 +98,26 @@ final class Hooks
 		self::$hooked ??= new WeakMap();
 		if (!isset(self::$hooked[$connection])) {
 			self::$hooked[$connection] = true;
-			$connection->beforeExecuting(static fn () => Checkpoints::reach());
+			$connection->beforeExecuting(static function (mixed $query, mixed $bindings, Connection $db): void {
+				Checkpoints::reach();
+				Transactions::beforeStatement($db);
+			});
+			$connection->beforeStartingTransaction(static function (Connection $db): void {
+				Checkpoints::handleInterruptions();
+				Transactions::beforeStatement($db);
+			});
+		}
+	}
+
+	private static function beforeCommit(Connection $connection): void
+	{
+		try {
+			Checkpoints::reach(atCommit: true);
+			Transactions::beforeCommit($connection);
+		} catch (LostException $lost) {
+			// After a failed commit Laravel lowers its nesting level, but leaves PDO's transaction open.
+			$connection->rollBack(0);
+			throw $lost;
 		}
 	}
 

@@ -37,6 +37,10 @@ final class LosingJob implements ShouldQueue
 			$this->step('mail');
 			Mail::getSymfonyTransport()->executeCommand("DATA\r\n", [354]);
 		}
+		if ($this->steps === ['commit in finally']) {
+			DB::beginTransaction();
+			DB::table('outcomes')->insert(['number' => $this->number, 'outcome' => 'half']);
+		}
 		if ($this->steps !== ['nested']) {
 			// A nested job has the negated number, and takes away the lock of the outer one.
 			app(Client::class)->forceRelease('job:' . abs($this->number));
@@ -76,6 +80,7 @@ final class LosingJob implements ShouldQueue
 			'socket' => EchoClient::ask('loser'),
 			'raw clients' => self::breakConnections(),
 			'half a mail' => self::sleep(),
+			'commit in finally' => self::sleepAndCommit(),
 			'nested' => dispatch_sync(new self(-$this->number, ['raw clients'])),
 		};
 	}
@@ -92,6 +97,15 @@ final class LosingJob implements ShouldQueue
 				: $client->getConnection()->writeRequest($client->createCommand('echo', ['stale']));
 		}
 		self::sleep();
+	}
+
+	private static function sleepAndCommit(): void
+	{
+		try {
+			self::sleep();
+		} finally {
+			DB::commit();
+		}
 	}
 
 	private static function sleep(): never
