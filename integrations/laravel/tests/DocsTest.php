@@ -68,7 +68,7 @@ final class DocsTest extends TestCase
 			$cents = fn () => DB::table('accounts')->find(7)->cents . "\n";
 			$fence = app(RedisLock\Client::class)->inspect('account:7')['fence'];
 			echo $cents(), DB::table('redislock_fences')->where('fence', $fence)->increment('fence', 10 ** 12), "\n";
-			App\Jobs\Withdraw::dispatch(7, 100);
+			App\Jobs\Withdraw::dispatch('order-2', 7, 100);
 			Artisan::call('queue:work', ['--once' => true, '--tries' => 1]);
 			echo $cents();
 			CODE));
@@ -91,7 +91,7 @@ final class DocsTest extends TestCase
 		// What the page says of a cache that stays in the database.
 		$this->assertSame('database done', $this->evaluate(<<<'CODE'
 			echo config('cache.default');
-			$job = new App\Jobs\Withdraw(7, 100);
+			$job = new App\Jobs\Withdraw('order-3', 7, 100);
 			(new RedisLock\Laravel\Fenced('other'))->handle($job, function () { echo ' done'; });
 			CODE, ['CACHE_STORE' => 'database', 'REDISLOCK_STORE' => 'redis']));
 
@@ -101,11 +101,12 @@ final class DocsTest extends TestCase
 		$this->assertSame('no extension, 10, 30 s', $this->evaluate(<<<'CODE'
 			echo extension_loaded('redislock') ? 'an' : 'no', ' extension, ';
 			DB::table('accounts')->insert(['id' => 8, 'cents' => 30]);
-			App\Jobs\Withdraw::dispatch(8, 20);
+			App\Jobs\Withdraw::dispatch('order-4', 8, 20);
+			App\Jobs\Withdraw::dispatch('order-4', 8, 20);
 			Artisan::call('queue:work', ['--stop-when-empty' => true, '--tries' => 1]);
 			echo DB::table('accounts')->find(8)->cents;
 			// Nothing renews the lease. A worker that is killed must not keep the others out for a day.
-			(new RedisLock\Laravel\Fenced('killed'))->handle(new App\Jobs\Withdraw(8, 1), function () {
+			(new RedisLock\Laravel\Fenced('killed'))->handle(new App\Jobs\Withdraw('order-5', 8, 1), function () {
 				echo ', ', ceil(app(RedisLock\Client::class)->inspect('killed')['remaining']), ' s';
 			});
 			CODE));
