@@ -110,7 +110,7 @@ final class LostLockTest extends TestCase
 	public function testACatchBlockCanUseTheDatabaseAndTheFence(): void
 	{
 		$this->app(null)->dispatch(new LibraryJob('A', ['transaction'], 0.0, true), [new LockStamp('a', 3.0)]);
-		$this->assertSame(['A: caught'], $this->consume());
+		$this->assertSame(['A: caught', 'A: lost'], $this->consume());
 	}
 
 	/** Without a grace time the interruptions land inside DBAL, Predis and the mailer. */

@@ -5,12 +5,19 @@ namespace RedisLock\Symfony\Checkpoint;
 
 use RedisLock\LostException;
 use RedisLock\Symfony\Messenger\MessageLock;
+use WeakMap;
 
 /** Stops a message handler that has lost its lock. Call check() wherever your code can safely throw. */
 final class Checkpoints
 {
 	/** @var array<int, MessageLock> several, because a handler can dispatch a message that is handled at once */
 	private array $locks = [];
+
+	/** @var array<int, int> for each lock, the stops that markTransactions() has seen */
+	private array $seenStops = [];
+
+	/** @var WeakMap<Transactions, true>|null */
+	private ?WeakMap $connections = null;
 
 	/**
 	 * Does nothing outside a handler, and while the handler cleans up in a catch or finally block.
@@ -33,6 +40,43 @@ final class Checkpoints
 	/** @internal */
 	public function remove(MessageLock $lock): void
 	{
-		unset($this->locks[spl_object_id($lock)]);
+		$this->markTransactions();
+		unset($this->locks[spl_object_id($lock)], $this->seenStops[spl_object_id($lock)]);
+	}
+
+	/**
+	 * @internal
+	 * @return array<MessageLock> of the running handlers
+	 */
+	public function locks(): array
+	{
+		return $this->locks;
+	}
+
+	/** @internal */
+	public function trackTransactions(): Transactions
+	{
+		$transactions = new Transactions();
+		$this->connections ??= new WeakMap();
+		$this->connections[$transactions] = true;
+		return $transactions;
+	}
+
+	/**
+	 * Makes the open transactions rollback-only if a handler was stopped since the last call. An interruption passes
+	 * no hook, so connections call this before they change their nesting level.
+	 *
+	 * @internal
+	 */
+	public function markTransactions(): void
+	{
+		foreach ($this->locks as $id => $lock) {
+			if ($lock->timesStopped() > ($this->seenStops[$id] ?? 0)) {
+				foreach ($this->connections ?? [] as $transactions => $_) {
+					$transactions->markRollbackOnly($lock);
+				}
+				$this->seenStops[$id] = $lock->timesStopped();
+			}
+		}
 	}
 }

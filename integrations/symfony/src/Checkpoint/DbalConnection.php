@@ -8,18 +8,23 @@ use Doctrine\DBAL\Driver\Middleware\AbstractConnectionMiddleware;
 use Doctrine\DBAL\Driver\Middleware\AbstractStatementMiddleware;
 use Doctrine\DBAL\Driver\Result;
 use Doctrine\DBAL\Driver\Statement;
+use RedisLock\LostException;
 
 /**
- * Transaction control is never a checkpoint. DBAL changes its nesting level even if such a call throws, and would then
- * disagree with the database about the open transaction.
+ * DBAL changes its nesting level even if transaction control throws. So only the outermost commit is a checkpoint, and
+ * it rolls back before it throws.
  *
  * @internal
  */
-final class DbalConnection extends AbstractConnectionMiddleware
+abstract class DbalConnection extends AbstractConnectionMiddleware
 {
+	private readonly Transactions $transactions;
+	private bool $commitWasRefused = false;
+
 	public function __construct(Connection $connection, private readonly Checkpoints $checkpoints)
 	{
 		parent::__construct($connection);
+		$this->transactions = $checkpoints->trackTransactions();
 	}
 
 	public function prepare(string $sql): Statement
@@ -51,10 +56,44 @@ final class DbalConnection extends AbstractConnectionMiddleware
 		return (int) parent::exec($sql);
 	}
 
+	public function beginTransaction(): void
+	{
+		$this->checkpoints->markTransactions();
+		parent::beginTransaction();
+		$this->commitWasRefused = false;
+		$this->transactions->begin($this->checkpoints->locks());
+	}
+
+	public function rollBack(): void
+	{
+		$this->transactions->end();
+		// Older versions of DBAL expect a transaction to stay open when its commit fails.
+		if (!$this->commitWasRefused) {
+			parent::rollBack();
+		}
+	}
+
+	protected function beforeCommit(): void
+	{
+		try {
+			$this->checkpoints->markTransactions();
+			$this->transactions->assertMayCommit();
+			$this->checkpoints->check();
+			$this->transactions->end();
+		} catch (LostException $lost) {
+			$this->rollBack();
+			$this->commitWasRefused = true;
+			throw new CommitRefusedException("Rolled back instead of committing. {$lost->getMessage()}", 0, $lost);
+		}
+	}
+
 	private function checkBefore(string $sql): void
 	{
-		if (preg_match('/^\s*(SAVEPOINT|SAVE|RELEASE|ROLLBACK|COMMIT)\b/i', $sql) !== 1) {
+		if (preg_match('/^\s*(SAVEPOINT|SAVE|RELEASE|ROLLBACK|COMMIT)\b/i', $sql, $match) !== 1) {
 			$this->checkpoints->check();
+			return;
 		}
+		$this->checkpoints->markTransactions();
+		$this->transactions->followSavepoint($match[1], $this->checkpoints->locks());
 	}
 }

@@ -4,11 +4,13 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Checkpoint;
 
 use Doctrine\DBAL\Driver;
+use Doctrine\DBAL\Driver\API\ExceptionConverter;
 use Doctrine\DBAL\Driver\Connection;
 use Doctrine\DBAL\Driver\Middleware;
 use Doctrine\DBAL\Driver\Middleware\AbstractDriverMiddleware;
+use ReflectionMethod;
 
-/** Puts a checkpoint before each query of Doctrine DBAL 3 and 4. */
+/** Puts a checkpoint before each query and commit of Doctrine DBAL 3 and 4. */
 final class DbalMiddleware implements Middleware
 {
 	public function __construct(private readonly Checkpoints $checkpoints)
@@ -25,7 +27,14 @@ final class DbalMiddleware implements Middleware
 
 			public function connect(#[\SensitiveParameter] array $params): Connection
 			{
-				return new DbalConnection(parent::connect($params), $this->checkpoints);
+				return (new ReflectionMethod(Connection::class, 'commit'))->hasReturnType()
+					? new Dbal4Connection(parent::connect($params), $this->checkpoints)
+					: new Dbal3Connection(parent::connect($params), $this->checkpoints);
+			}
+
+			public function getExceptionConverter(): ExceptionConverter
+			{
+				return new DbalExceptionConverter(parent::getExceptionConverter());
 			}
 		};
 	}

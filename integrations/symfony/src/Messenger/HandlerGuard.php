@@ -7,8 +7,11 @@ use InvalidArgumentException;
 use RedisLock\GuardedMutex;
 use RedisLock\LostException;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
+use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Throwable;
 
 /**
@@ -53,13 +56,18 @@ final class HandlerGuard
 			// Rethrown below, after the clean-up.
 		}
 
-		$lost = !$mutex->isHeld() || self::isLoss($problem);
+		$stopped = $held->lock->timesStopped() > 0;
+		$lost = $stopped || !$mutex->isHeld() || self::isLoss($problem);
 		if ($grace < INF && ($mutex instanceof GuardedMutex ? $mutex->wasInterrupted() : $lost)) {
 			$this->connections->reset();
 			$this->retirement->retire($held->lock->name);
 			throw self::asLoss($held, $problem);
 		}
 		if ($lost && $this->connections->rollBackTo($levels)) {
+			throw self::asLoss($held, $problem);
+		}
+		// A message that waits in a batch fails when its handler acknowledges it.
+		if ($stopped && $handled?->last(NoAutoAckStamp::class) === null) {
 			throw self::asLoss($held, $problem);
 		}
 		// A loss that shows only after the handler has finished must not make it run again.
@@ -69,9 +77,17 @@ final class HandlerGuard
 	/** If something swallowed the exception, the handler's outcome cannot be trusted and must not prevent a retry. */
 	private static function asLoss(HeldLock $held, ?Throwable $problem): Throwable
 	{
-		return $problem !== null && self::isLoss($problem)
+		return $problem !== null && self::isLoss($problem) && !self::wouldSkipWork($held, $problem)
 			? $problem
 			: new LostException("The lock \"{$held->lock->name}\" was lost while the handler ran.", 0, $problem);
+	}
+
+	/** A retry skips the message's handlers that returned, though one of them may have swallowed the exception. */
+	private static function wouldSkipWork(HeldLock $held, Throwable $problem): bool
+	{
+		return $problem instanceof HandlerFailedException
+			&& $problem->getEnvelope()->last(HandledStamp::class) !== null
+			&& $held->lock->timesStopped() > count(array_filter($problem->getWrappedExceptions(), self::isLoss(...)));
 	}
 
 	private static function isLoss(?Throwable $problem): bool

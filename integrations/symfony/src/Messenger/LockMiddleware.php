@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Messenger;
 use Closure;
 use Psr\Container\ContainerInterface;
 use Psr\Log\LoggerInterface;
+use RedisLock\LostException;
 use RedisLock\MutexFactory;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\LockName;
@@ -17,6 +18,7 @@ use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\DelayStamp;
 use Symfony\Component\Messenger\Stamp\FlushBatchHandlersStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
 use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
@@ -149,7 +151,14 @@ final class LockMiddleware implements MiddlewareInterface
 		$acknowledge = $envelope->last(AckStamp::class);
 		if ($acknowledge !== null) {
 			$envelope = $envelope->withoutAll(AckStamp::class)->with(new AckStamp(
-				static function (Envelope $envelope, ?Throwable $problem = null) use ($acknowledge, $finish): void {
+				function (Envelope $envelope, ?Throwable $problem = null) use ($acknowledge, $finish, $lock): void {
+					// A batch runs under the checkpoints of the message that filled it, too.
+					foreach ([$lock, ...$this->checkpoints->locks()] as $one) {
+						if ($problem === null && $one->timesStopped() > 0) {
+							$problem = new LostException("The lock \"$one->name\" was lost while the batch ran.");
+							$envelope = $envelope->withoutAll(HandledStamp::class);
+						}
+					}
 					$finish($problem);
 					$acknowledge->ack($envelope, $problem);
 				},

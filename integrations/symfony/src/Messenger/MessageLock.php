@@ -5,6 +5,7 @@ namespace RedisLock\Symfony\Messenger;
 
 use JsonSerializable;
 use RedisLock\GuardedMutex;
+use RedisLock\LostException;
 use RedisLock\Mutex;
 
 /**
@@ -16,6 +17,8 @@ final class MessageLock implements JsonSerializable
 	public readonly int $fence; // @phpstan-ignore property.uninitializedReadonly (served by __get)
 
 	private readonly int $fenceValue;
+
+	private int $thrown = 0;
 
 	/**
 	 * @param string $name the name of the lock
@@ -64,8 +67,23 @@ final class MessageLock implements JsonSerializable
 	{
 		$this->renewal?->renewIfDue();
 		if ($this->mutex instanceof GuardedMutex) {
-			$this->mutex->checkpoint();
+			try {
+				$this->mutex->checkpoint();
+			} catch (LostException $lost) {
+				$this->thrown++;
+				throw $lost;
+			}
 		}
+	}
+
+	/**
+	 * How often a LostException was thrown into the handler. All interruptions count as one.
+	 *
+	 * @internal
+	 */
+	public function timesStopped(): int
+	{
+		return $this->thrown + (int) ($this->mutex instanceof GuardedMutex && $this->mutex->wasInterrupted());
 	}
 
 	/**

@@ -1,0 +1,14 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Checkpoint;
+
+/** @internal */
+final class Dbal4Connection extends DbalConnection
+{
+	public function commit(): void
+	{
+		$this->beforeCommit();
+		parent::commit();
+	}
+}
