@@ -68,6 +68,7 @@ static void settle(rl_pipeline *pipeline)
 
 	for (int i = 0; i < pipeline->count; i++) {
 		rl_request *request = &pipeline->requests[i];
+		const rl_request_kind *kind = rl_request_kind_of(request, pipeline->kind);
 		rl_command command;
 
 		if (request->outcome == RL_REQUEST_YES && (misplaced || pipeline->unreplicated)) {
@@ -75,8 +76,8 @@ static void settle(rl_pipeline *pipeline)
 		} else if (request->outcome == RL_REQUEST_NO && misplaced) {
 			request->outcome = RL_REQUEST_NOT_RUN;
 		}
-		if (request->outcome == RL_REQUEST_UNKNOWN && pipeline->kind->undo != NULL && pipeline->connection != NULL) {
-			pipeline->kind->undo(request, &command);
+		if (request->outcome == RL_REQUEST_UNKNOWN && kind->undo != NULL && pipeline->connection != NULL) {
+			kind->undo(request, &command);
 			rl_call_send_release(pipeline->call, pipeline->connection, &command);
 		}
 	}
@@ -258,7 +259,7 @@ static void check_silence(rl_pipeline *pipeline, int64_t moment)
 		if (in_table) {
 			rl_masters_defer_slots(call->client->masters);
 		}
-		rl_error_set(call->error, RL_CONNECTION, "%s: no answer in time", pipeline->server->display);
+		rl_error_set(call->error, RL_CONNECTION, "%s: no answer in time", call->server->display);
 		fail(pipeline, true);
 	} else if (moment >= pipeline->discover_at) {
 		pipeline->discover_at = moment + DISCOVER_EVERY_US;

@@ -33,10 +33,11 @@ bool rl_pipeline_write(rl_pipeline *pipeline, int64_t moment, int64_t until)
 	rl_command_init_plain(&asking, "ASKING");
 	for (int i = 0; i < pipeline->count; i++) {
 		rl_request *request = &pipeline->requests[i];
+		const rl_request_kind *kind = rl_request_kind_of(request, pipeline->kind);
 		rl_form form;
 
 		request->sent_at = moment;
-		pipeline->kind->build(call, request, &command);
+		kind->build(call, request, &command);
 		if (i == 0 && rl_masters_can_change(call->client->masters)) {
 			call->reused = pipeline->reused;
 			rl_prelude_send(&pipeline->prelude, call, connection, &command, pipeline->sentinels_asked, moment);
@@ -47,8 +48,8 @@ bool rl_pipeline_write(rl_pipeline *pipeline, int64_t moment, int64_t until)
 			return false;
 		}
 		request->outcome = RL_REQUEST_UNKNOWN;
-		pipeline->unreplicated = command.lasting && replicas > 0;
-		if (pipeline->kind->releases && rl_masters_can_change(call->client->masters)) {
+		pipeline->unreplicated |= command.lasting && replicas > 0;
+		if (kind->releases && rl_masters_can_change(call->client->masters)) {
 			rl_masters_note_release(call->client->masters, &command, moment);
 		}
 	}
@@ -105,7 +106,7 @@ static void read_request(rl_pipeline *pipeline, const rl_reply *reply)
 	if (reply->type == RL_REPLY_ERROR) {
 		request->outcome = read_error(pipeline, request, rl_reply_text(reply, &reply->root));
 	} else {
-		request->outcome = pipeline->kind->read(reply, &request->value);
+		request->outcome = rl_request_kind_of(request, pipeline->kind)->read(reply, &request->value);
 		request->asking = request->by_text = false;
 	}
 }

@@ -18,7 +18,8 @@ typedef enum rl_request_outcome {
 } rl_request_outcome;
 
 typedef struct rl_request {
-	void *subject; /* the caller's */
+	void *subject;                      /* the caller's */
+	const struct rl_request_kind *kind; /* NULL: that of its batch */
 	int slot;
 	rl_endpoint *server; /* see rl_batch_route() */
 	bool asking;         /* ASK named that server */
@@ -40,6 +41,11 @@ typedef struct rl_request_kind {
 static inline rl_request rl_request_make(void *subject, rl_slice key)
 {
 	return (rl_request) {.subject = subject, .slot = rl_slot_of(key)};
+}
+
+static inline const rl_request_kind *rl_request_kind_of(const rl_request *request, const rl_request_kind *of_batch)
+{
+	return request->kind != NULL ? request->kind : of_batch;
 }
 
 static inline bool rl_request_is_answered(const rl_request *request)

@@ -28,6 +28,50 @@ static void begin(rl_call *call, rl_member *member)
 	member->request = rl_request_make(member, member->lock->keys.lock);
 }
 
+/* Of a renewal or a release. Returns whether it was answered. */
+static bool record_outcome(rl_member *member)
+{
+	member->maybe_run |= member->request.outcome == RL_REQUEST_UNKNOWN;
+	member->done = rl_request_is_answered(&member->request);
+	return member->done;
+}
+
+/* ---- probe ---- */
+
+static void build_probe(const rl_call *call, const rl_request *request, rl_command *command)
+{
+	const rl_member *member = request->subject;
+
+	(void) call;
+	rl_command_init_plain(command, "EXISTS");
+	rl_command_add(command, member->lock->keys.lock);
+}
+
+/* Never RL_REQUEST_YES, which would make the batch wait for replicas although nothing was written. */
+static rl_request_outcome read_probe(const rl_reply *reply, int64_t *held)
+{
+	return rl_reply_number(reply, RL_REPLY_ROOT, 0, 1, held) ? RL_REQUEST_NO : RL_REQUEST_UNKNOWN;
+}
+
+static rl_request *prepare_probe(rl_member *member)
+{
+	static const rl_request_kind kind = {.build = build_probe, .read = read_probe};
+
+	member->request = rl_request_make(member, member->lock->keys.lock);
+	member->request.kind = &kind;
+	return &member->request;
+}
+
+int rl_lock_batch_count_free(const rl_member *members, int probes)
+{
+	int count = 0;
+
+	while (count < probes && rl_request_is_answered(&members[count].request) && members[count].request.value == 0) {
+		count++;
+	}
+	return count;
+}
+
 /* ---- acquire ---- */
 
 static void build_acquire(const rl_call *call, const rl_request *request, rl_command *command)
@@ -128,7 +172,7 @@ static void decline_grant(const rl_call *call, rl_member *member, bool is_next)
 	}
 }
 
-int rl_lock_batch_acquire(rl_call *call, rl_member *members, int count)
+int rl_lock_batch_acquire(rl_call *call, rl_member *members, int count, int probes)
 {
 	static const rl_request_kind kind = {.build = build_acquire, .read = read_acquire, .undo = undo_acquire};
 	rl_request *requests[RL_LOCK_BATCH_MAX];
@@ -137,7 +181,10 @@ int rl_lock_batch_acquire(rl_call *call, rl_member *members, int count)
 	for (; sent < count && prepare_acquire(call, &members[sent]); sent++) {
 		requests[sent] = &members[sent].request;
 	}
-	rl_batch_run(call, &kind, requests, sent);
+	for (int i = 0; i < probes; i++) {
+		requests[sent + i] = prepare_probe(&members[count + i]);
+	}
+	rl_batch_run(call, &kind, requests, sent + probes);
 	if (call->forked) {
 		return 0;
 	}
@@ -177,9 +224,7 @@ void rl_lock_batch_renew(rl_call *call, rl_member *members, int count)
 		const rl_request *request = requests[i];
 		rl_member *member = request->subject;
 
-		member->maybe_run |= request->outcome == RL_REQUEST_UNKNOWN;
-		member->done = rl_request_is_answered(request);
-		if (member->done) {
+		if (record_outcome(member)) {
 			const bool renewed = request->outcome == RL_REQUEST_YES;
 
 			member->status = rl_lock_apply_renewal(member->lock, call->client, renewed ? RL_OK : RL_NO,
@@ -230,9 +275,7 @@ void rl_lock_batch_release(rl_call *call, rl_member *members, int count)
 		const rl_request *request = requests[i];
 		rl_member *member = request->subject;
 
-		member->maybe_run |= request->outcome == RL_REQUEST_UNKNOWN;
-		member->done = rl_request_is_answered(request);
-		if (member->done) {
+		if (record_outcome(member)) {
 			const bool released = request->outcome == RL_REQUEST_YES;
 			const rl_release_result result = {.undecided = !released && member->maybe_run,
 				.stored_fence = request->value};

@@ -98,14 +98,24 @@ static rl_status refresh(rl_lock_set *set, const rl_client *client, int64_t wait
 	return status;
 }
 
-/* Returns how many members it took, from `first` on. */
-static int take_batch(set_call *work, int first, int64_t wait_until)
+/* An acquire has the time of one call for each step. A server that did not answer gets no new time. */
+static void begin_step(set_call *work, int first, int64_t wait_until)
+{
+	const rl_client *client = work->call.client;
+	const int64_t moment = now(client);
+
+	rl_call_begin(&work->call, client, moment, moment < wait_until ? wait_until - moment : 0,
+		work->members[first].lock->keys.lock, work->call.error);
+}
+
+/* Takes members that were free a moment ago. Returns how many, from `first` on. */
+static int take_free(set_call *work, int first, int count, int64_t wait_until)
 {
 	rl_call *call = &work->call;
-	const int taken = rl_lock_batch_acquire(call, &work->members[first], work->count - first);
+	const int taken = rl_lock_batch_acquire(call, &work->members[first], count, 0);
 	const int64_t moment = now(call->client);
 
-	if (taken > 0 && first + taken < work->count && work->members[first + taken].request.outcome == RL_REQUEST_NO
+	if (taken > 0 && taken < count && work->members[first + taken].request.outcome == RL_REQUEST_NO
 			&& moment >= wait_until && !call->stopped) {
 		/* The holder may be a batch that lost an earlier name to ours. Let it back out, or both sets would fail. */
 		rl_call_sleep(call, moment + rl_clock_earlier(moment - call->started + 2 * RL_US_PER_MS, MOST_YIELD_US));
@@ -113,7 +123,42 @@ static int take_batch(set_call *work, int first, int64_t wait_until)
 	return taken;
 }
 
-/* The first lock is taken alone: it decides between callers that want the same set. */
+/*
+ * Returns how many members it took, from `first` on. The first is taken alone: it decides between callers that want the
+ * same set. The others are probed meanwhile, because taking a name behind a held one would refuse its other users.
+ */
+static int take_batch(set_call *work, int first, int64_t wait_until)
+{
+	const int probes = work->count - first - 1;
+	int taken = rl_lock_batch_acquire(&work->call, &work->members[first], 1, probes);
+	int free_count;
+
+	if (taken == 0 || work->call.stopped) {
+		return taken;
+	}
+	free_count = rl_lock_batch_count_free(&work->members[first + 1], probes);
+	if (free_count == probes || rl_request_is_answered(&work->members[first + 1 + free_count].request)) {
+		begin_step(work, first + 1, wait_until);
+	}
+	taken += take_free(work, first + 1, free_count, wait_until);
+	if (taken <= probes && rl_request_is_answered(&work->members[first + taken].request) && !work->call.stopped) {
+		begin_step(work, first + taken, wait_until);
+	}
+	return taken;
+}
+
+/* Without a wait, a clear refusal of the first member of a batch is final. */
+static bool accept_refusal(const rl_call *call, const rl_member *member)
+{
+	if (member->request.outcome != RL_REQUEST_NO || call->wait_until > call->started || member->lock->uncertain
+			|| call->stopped || call->forked) {
+		return false;
+	}
+	member->lock->account.met_holder = true;
+	rl_account_acquire(member->lock, member->before, call->client, 0, RL_NO);
+	return true;
+}
+
 static rl_status take_all(rl_lock_set *set, const rl_client *client, int64_t wait_until, rl_error *error)
 {
 	rl_status status = RL_OK;
@@ -121,14 +166,17 @@ static rl_status take_all(rl_lock_set *set, const rl_client *client, int64_t wai
 
 	begin(&work, set, client, set->locks[0].lease_ms, error);
 	for (int i = 0; i < set->count && status == RL_OK; i++) {
-		const int64_t moment = now(client);
 		int64_t left;
 
-		rl_call_begin(&work.call, client, moment, moment < wait_until ? wait_until - moment : 0,
-			set->locks[i].keys.lock, error);
-		/* On a quorum each lock needs rounds of its own to agree on its fence. */
-		if (i > 0 && client->node_count == 0 && wants_batch(&work, i)) {
-			i += take_batch(&work, i, wait_until);
+		begin_step(&work, i, wait_until);
+		/* Two locks take two round trips anyway. On a quorum each needs rounds of its own to agree on its fence. */
+		if (set->count - i > 2 && client->node_count == 0 && wants_batch(&work, i)) {
+			const int taken = take_batch(&work, i, wait_until);
+
+			if (taken == 0 && accept_refusal(&work.call, &work.members[i])) {
+				return RL_NO;
+			}
+			i += taken;
 		}
 		if (work.call.stopped || i == set->count) {
 			return work.call.stopped ? RL_INTERRUPTED : RL_OK;

@@ -26,8 +26,13 @@ typedef struct rl_member {
 /*
  * Not on a quorum. Returns how many locks at the front were taken. Those behind the first gap are released at once,
  * because waiting for one lock while holding a later one could deadlock.
+ *
+ * probes: for so many members after the first `count`, the same round trip only asks whether they are held.
  */
-int rl_lock_batch_acquire(rl_call *call, rl_member *members, int count);
+int rl_lock_batch_acquire(rl_call *call, rl_member *members, int count, int probes);
+
+/* How many of these probed members, from the front, were free. */
+int rl_lock_batch_count_free(const rl_member *members, int probes);
 
 void rl_lock_batch_renew(rl_call *call, rl_member *members, int count);
 void rl_lock_batch_release(rl_call *call, rl_member *members, int count);

@@ -346,6 +346,14 @@ static void get(node *node, wire *wire, store_text name)
 	reply_text(wire, text);
 }
 
+static void exists(node *node, wire *wire, store_text name)
+{
+	if (!cluster_turns_away(node, wire, &name, 1)) {
+		node->store.time_us = node_clock(node);
+		reply_text(wire, store_find(&node->store, name) != NULL ? ":1\r\n" : ":0\r\n");
+	}
+}
+
 static void run_command(node *node, wire *wire, const store_text *arguments, int count, int operation)
 {
 	store_text name = arguments[0];
@@ -365,6 +373,8 @@ static void run_command(node *node, wire *wire, const store_text *arguments, int
 		tell_role(node, wire);
 	} else if (name.length == 3 && memcmp(name.data, "GET", 3) == 0) {
 		get(node, wire, arguments[1]);
+	} else if (name.length == 6 && memcmp(name.data, "EXISTS", 6) == 0) {
+		exists(node, wire, arguments[1]);
 	} else if (!cluster_run(node, wire, arguments)) {
 		fprintf(stderr, "tests/core/sim: the model of Redis does not know the command %.*s\n", (int) name.length, name.data);
 		abort();

@@ -151,6 +151,130 @@ static void a_renewal_takes_no_longer_than_that_of_one_lock(void **state)
 	end_set(f, &set);
 }
 
+/* Every batch is refused. Each single answer comes in time, but there is no time for all of them. */
+static void slow_answers_take_no_longer_either(void **state)
+{
+	static const char refusals[] = "-BUSY\r\n-BUSY\r\n-BUSY\r\n-BUSY\r\n-BUSY\r\n";
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+
+	for (int releasing = 0; releasing <= 1; releasing++) {
+		const int script = releasing ? RL_SCRIPT_RELEASE : RL_SCRIPT_RENEW;
+		const int64_t began = sim_now;
+
+		world_plan_nothing();
+		for (size_t done = 0; done < 3; done++) {
+			world_next(script, (world_plan) {.reply = refusals + done * strlen("-BUSY\r\n")});
+			world_next(script, (world_plan) {.answer_us = 900 * MS});
+		}
+		assert_int_equal(releasing ? rl_lock_set_release(&set, f->client, &f->error)
+			: rl_lock_set_renew(&set, f->client, 60000, &f->error), RL_UNCERTAIN);
+		assert_took(began, 2 * S);
+		world_pass(3 * S);
+	}
+	end_set(f, &set);
+}
+
+/* The fence on the lock's master, which every grant raises. */
+static int64_t stored_fence(const rl_lock *lock)
+{
+	const store_text name = {lock->keys.fence.data, lock->keys.fence.length};
+	const store_key *key = store_find(&node_all[cluster_shard(name)].store, name);
+	char text[32];
+
+	assert_non_null(key);
+	snprintf(text, sizeof(text), "%.*s", (int) key->text_length, key->text);
+	return strtoll(text, NULL, 10);
+}
+
+static void a_blocked_set_leaves_later_names_alone(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set;
+
+	sim_profile.sharded = sim_profile.cluster && sim_profile.sentinels == 0;
+	set = begin_set(f, locks);
+	for (int held = 0; held < LOCKS - 1; held++) {
+		const int64_t fence = locks[held + 1].fence;
+
+		rl_lock_forget(&locks[held]);
+		assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_NO);
+		assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_NO);
+		assert_int_equal(rl_lock_set_acquire(&set, f->client, 1000, &f->error), RL_NO);
+		assert_int_equal(stored_fence(&locks[held + 1]), fence);
+		world_pass(31 * S);
+		assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_OK);
+	}
+	end_set(f, &set);
+}
+
+static int begin_sentinels(void **state)
+{
+	return begin_in(state, world_begin_sentinels(0));
+}
+
+/* The probes behind the first acquire write nothing, and must not cancel its WAIT. */
+static void the_first_name_waits_for_replicas(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+	const int64_t fence = locks[1].fence;
+
+	assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_OK);
+	world_stop(2, false);
+	assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_SERVER);
+	assert_string_equal(f->error.code, "NOREPLICAS");
+	assert_int_equal(stored_fence(&locks[1]), fence);
+	end_set(f, &set);
+}
+
+static void take_second_name(void)
+{
+	world_redis(0, "SET lock another PX 5000");
+}
+
+static void a_name_taken_after_its_probe_frees_the_later_ones(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = {.count = LOCKS, .locks = locks}, later = {.count = LOCKS - 2, .locks = &locks[2]};
+
+	for (int i = 0; i < LOCKS; i++) {
+		rl_lock_init(&locks[i], f->client->prefix, rl_slice_make(&"mnopq"[i], 1), 30000, &f->error);
+	}
+	world_always(0, RL_SCRIPT_ACQUIRE, (world_plan) {.travel_us = 100 * MS});
+	world_at(150 * MS, take_second_name);
+	assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_NO);
+	assert_int_equal(world_count(RL_SCRIPT_RELEASE), LOCKS - 1);
+	assert_int_equal(rl_lock_set_acquire(&later, f->client, 0, &f->error), RL_OK);
+	end_set(f, &set);
+}
+
+static void an_acquire_takes_no_longer_than_that_of_one_lock(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = begin_set(f, locks);
+
+	assert_int_equal(rl_lock_set_release(&set, f->client, &f->error), RL_OK);
+	for (int first_answered = 0; first_answered <= 1; first_answered++) {
+		const int64_t began = sim_now;
+
+		if (first_answered) {
+			world_next(RL_SCRIPT_ACQUIRE, (world_plan) {0});
+		}
+		world_always(0, ANY, (world_plan) {.answer_us = 10 * S});
+		assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_UNCERTAIN);
+		assert_took(began, 2 * S);
+		world_plan_nothing();
+		world_pass(60 * S);
+	}
+	end_set(f, &set);
+}
+
 static void a_failed_batch_is_repeated(void **state)
 {
 	const world_plan faults[] = {{.fate = BROKEN}, {.fate = LOST}, {.fate = UNANSWERED}, {.travel_us = 3 * S}};
@@ -230,6 +354,13 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_release_takes_no_longer_than_that_of_one_lock),
 		TEST(a_renewal_takes_no_longer_than_that_of_one_lock),
+		TEST(slow_answers_take_no_longer_either),
+		TEST(an_acquire_takes_no_longer_than_that_of_one_lock),
+		TEST(a_name_taken_after_its_probe_frees_the_later_ones),
+		TEST(a_blocked_set_leaves_later_names_alone),
+		{"a_blocked_set_on_a_cluster", a_blocked_set_leaves_later_names_alone, begin_cluster, end, NULL},
+		{"a_blocked_set_behind_sentinels", a_blocked_set_leaves_later_names_alone, begin_sentinels, end, NULL},
+		cmocka_unit_test_setup_teardown(the_first_name_waits_for_replicas, begin_cluster, end),
 		TEST(round_trips_on_one_server),
 		TEST(a_failed_refresh_is_retried_within_the_wait),
 		TEST(a_failed_batch_is_repeated),

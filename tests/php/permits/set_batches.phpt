@@ -7,17 +7,26 @@ redislock
 
 require __DIR__ . '/../include/process.inc';
 
-$middle = client()->lock('c', 600.0);
-$middle->acquire();
+$client = client();
+$fences = fn (string ...$names) => array_map(fn (string $name) => $client->inspect($name)['fence'], $names);
+$awaited = fn (string $name) => redis()->must('EXISTS', side_key(lock_key($name), 'wait')) === 1;
+[$first, $second] = [$client->lock('c', 600.0), $client->lock('f', 600.0)];
+$first->acquire();
+$second->acquireRead();
+same(null, $client->locks(range('a', 'h'))->acquire(), 'a set with a held name is refused');
+same([null, null, null], $fences('d', 'e', 'g'), 'and never took the later names');
 $worker = new Worker(<<<'PHP'
-	$set = client($argument)->locks(['a', 'b', 'c', 'd', 'e'], 600.0);
+	$set = client($argument)->locks(range('a', 'h'), 600.0);
 	tell(array_keys($set->acquire(60.0)));
 	tell($set->release());
 	PHP, prefix());
-wait_until(fn () => redis()->must('EXISTS', side_key(lock_key('c'), 'wait')) === 1, 'the set waits');
+wait_until(fn () => $awaited('c'), 'the set waits');
 same([false, false, true, true], array_map(is_free(...), ['a', 'b', 'd', 'e']), 'it holds only the earlier names');
-$middle->release();
-same([['a', 'b', 'c', 'd', 'e'], true], [$worker->hear(), $worker->hear()], 'and then gets all');
+$first->release();
+wait_until(fn () => $awaited('f') && !is_free('e'), 'the set waits again');
+same([null, null], $fences('g', 'h'), 'it took no later name before either wait');
+$second->release();
+same([range('a', 'h'), true], [$worker->hear(), $worker->hear()], 'and then gets all');
 
 $code = <<<'PHP'
 	[$prefix, $seed] = $argument;
@@ -38,4 +47,4 @@ start_together($workers);
 same([0, 0, 0], array_map(fn (Worker $each) => $each->hear(), $workers), 'random sets exclude each other');
 done();
 --EXPECT--
-3 checks passed
+6 checks passed
