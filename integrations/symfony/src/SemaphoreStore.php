@@ -100,8 +100,17 @@ final class SemaphoreStore implements PersistingStoreInterface
 		if ($token === null) {
 			return false;
 		}
-		$client->forceRelease(self::alias($key));
-		return $client->lock(self::alias($key), Ttl::lease($ttl), false)->acquire(0.0, $token) !== null;
+		// Attaching has replaced the permits' lease, even by a shorter one, so the alias outlasts them.
+		$published = false;
+		try {
+			$client->forceRelease(self::alias($key));
+			return $published = $client->lock(self::alias($key), Ttl::lease($ttl), false)->acquire(0.0, $token) !== null;
+		} finally {
+			if (!$published) {
+				// Nobody else knows the new token. This copy can still refresh and release with it.
+				$key->setState(self::class, $token);
+			}
+		}
 	}
 
 	/** A forked child owns nothing, although it has a copy of the Key. */

@@ -5,10 +5,13 @@ namespace RedisLock\Symfony\Tests;
 
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\TestCase;
+use Psr\Clock\ClockInterface;
+use RedisLock\ConnectionException;
 use RedisLock\Symfony\MigratingSemaphoreStore;
 use RedisLock\Symfony\SemaphoreStore;
 use RedisLock\Symfony\Tests\Support\Child;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Testing\FakeClient;
 use Symfony\Component\Semaphore\Exception\SemaphoreExpiredException;
 use Symfony\Component\Semaphore\Key;
 use Symfony\Component\Semaphore\Semaphore;
@@ -74,6 +77,42 @@ final class SemaphoreParityTest extends TestCase
 			$observer->executeRaw(['CLIENT', 'PAUSE', '100', 'WRITE']);
 			$semaphore->release();
 			$this->assertSame(0, $observer->exists('{a}:weight', 'test:a:semaphore'), $round);
+		}
+	}
+
+	public function testTheAliasLastsAsLongAsThePermitAfterAShortRefresh(): void
+	{
+		[$redis, $store] = [Redis::shared()->predis(), new SemaphoreStore(Redis::shared()->client(timeout: 30.0))];
+		$store->save($key = new Key('a', 1), 3000);
+		$store->putOffExpiration(unserialize(serialize($key)), 60);
+		$end = fn ($name) => $redis->executeRaw(['PEXPIRETIME', $name]);
+		$alias = 'test:semaphore-alias:' . hash('sha256', $key->getState(SemaphoreStore::class));
+		$this->assertGreaterThan(0, $end('test:a:semaphore'));
+		$this->assertGreaterThanOrEqual($end('test:a:semaphore'), $end($alias));
+	}
+
+	public function testACopyCanReleaseWhereverItsRefreshFailed(): void
+	{
+		$clock = $this->createStub(ClockInterface::class);
+		$clock->method('now')->willReturnCallback(function () use (&$client, &$countdown) {
+			if (--$countdown === 0) {
+				$client->failure = new ConnectionException('down');
+			}
+			return new \DateTimeImmutable('2030-01-01');
+		});
+		for ($step = 1, $failed = true; $failed; $step++) {
+			$countdown = -1;
+			$store = new SemaphoreStore($client = new FakeClient($clock));
+			$store->save($key = new Key('a', 1), 300);
+			$countdown = $step;
+			try {
+				$store->putOffExpiration($copy = unserialize(serialize($key)), 300);
+				$failed = false;
+			} catch (ConnectionException) {
+			}
+			[$countdown, $client->failure] = [-1, null];
+			$store->delete($copy);
+			$this->assertFalse($client->inspect('a:semaphore')['held'], "step $step");
 		}
 	}
 
