@@ -13,6 +13,9 @@ use RedisLock\Mutex;
  */
 final class MessageLock implements JsonSerializable
 {
+	/** How PHP names the private property in dumps and serialized data. */
+	private const MUTEX = "\0" . self::class . "\0mutex";
+
 	/** Reading it is a checkpoint. */
 	public readonly int $fence; // @phpstan-ignore property.uninitializedReadonly (served by __get)
 
@@ -50,6 +53,24 @@ final class MessageLock implements JsonSerializable
 	public function __isset(string $property): bool
 	{
 		return $property === 'fence';
+	}
+
+	/** @return array<string, mixed> the properties of version 1.0.0 */
+	public function __serialize(): array
+	{
+		return $this->jsonSerialize() + [self::MUTEX => $this->mutex];
+	}
+
+	/** @param array<string, mixed> $data */
+	public function __unserialize(array $data): void
+	{
+		$this->__construct($data['name'], $data['fence'], $data[self::MUTEX]);
+	}
+
+	/** @return array<string, mixed> */
+	public function __debugInfo(): array
+	{
+		return $this->__serialize();
 	}
 
 	/** @return array{name: string, fence: int} */
