@@ -175,6 +175,11 @@ final class Cluster
 		$replica = $this->replicas($master)[0];
 		$replica->connect()->must('CLUSTER', 'FAILOVER');
 		wait_until(fn () => $replica->connect()->info('replication')['role'] === 'master', 'the replica is the master');
+		// owner() asks any master, which could still name the old one.
+		$index = array_search($replica, $this->nodes, true);
+		foreach ($this->awake() as $node) {
+			wait_until(fn () => $this->view($node)[$index][1] !== [], 'every node knows the new master');
+		}
 		return $replica;
 	}
 
