@@ -5,7 +5,7 @@ redislock
 --SKIPIF--
 <?php
 require __DIR__ . '/../include/skipif_slow.inc';
-if (!getenv('TEST_DEPLOYMENTS')) {
+if (!getenv('TEST_DEPLOYMENTS') && !getenv('SKIP_SLOW_TESTS')) {
 	echo 'skip the deployment table runs only with TEST_DEPLOYMENTS=1';
 }
 ?>
