@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\App;
 
+use Doctrine\DBAL\Exception\TransactionRolledBack;
 use RedisLock\Client;
 use RedisLock\LostException;
 use RedisLock\Symfony\Messenger\MessageLock;
@@ -30,7 +31,7 @@ final class LibraryJobHandler
 				throw new \LogicException('nothing stopped the handler');
 			}
 			$this->record->add($job->label, 'done');
-		} catch (LostException $loss) {
+		} catch (LostException | TransactionRolledBack $loss) {
 			$job->swallow || throw $loss;
 			$this->record->add($job->label, 'caught', $lock->fence);
 		}
