@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests;
 
+use Composer\Autoload\ClassLoader;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
@@ -177,6 +178,20 @@ final class LostLockTest extends TestCase
 			$app->dispatch(new LibraryJob('after', ['socket']), [$now]);
 		});
 		$this->assertSame(['before', 'after'], array_column($app->rows(), 'label'));
+	}
+
+	public function testWithoutTheBundleNoOptionalPackageIsNeeded(): void
+	{
+		$code = <<<'PHP'
+			require $argv[1];
+			new RedisLock\Symfony\Messenger\HandlerGuard();
+			new RedisLock\Symfony\Checkpoint\Checkpoints();
+			$loaded = [...get_declared_classes(), ...get_declared_interfaces()];
+			echo json_encode(preg_grep('/^(Doctrine|Symfony.*(EventDispatcher|Mailer|Cache))/', $loaded));
+			PHP;
+		$autoload = dirname((new \ReflectionClass(ClassLoader::class))->getFileName(), 2) . '/autoload.php';
+		$process = new Worker([PHP_BINARY, '-r', $code, $autoload], Folder::make('optional'));
+		$this->assertSame([0, '[]'], [$process->wait(), $process->output()]);
 	}
 
 	public function testWithoutTheBundleThereAreOnlyCheckpoints(): void

@@ -24,7 +24,7 @@ final class HandlerGuard
 	/** @param float|null $grace seconds that a handler has to reach a checkpoint; null: never interrupt */
 	public function __construct(
 		private readonly Connections $connections = new Connections(),
-		private readonly WorkerRetirement $retirement = new WorkerRetirement(),
+		private readonly ?WorkerRetirement $retirement = null,
 		private readonly ?float $grace = null,
 	) {
 		if ($grace !== null && !($grace >= 0.0)) {
@@ -35,7 +35,7 @@ final class HandlerGuard
 	public function run(HeldLock $held, Envelope $envelope, StackInterface $stack): Envelope
 	{
 		$mutex = $held->mutex;
-		$canRetire = $envelope->last(ConsumedByWorkerStamp::class) !== null && $this->retirement->isPossible();
+		$canRetire = $envelope->last(ConsumedByWorkerStamp::class) !== null && $this->retirement?->isPossible();
 		$grace = $canRetire ? $this->grace ?? INF : INF;
 		$levels = $this->connections->transactionLevels();
 		$handled = $problem = null;
