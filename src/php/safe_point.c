@@ -159,6 +159,10 @@ bool php_redislock_prepare_throw(zend_execute_data *frame)
 		return true;
 	}
 	next = frame->opline;
+	/* A frame on its way to __call() is not set up yet: PHP would free neither its function nor its arguments. */
+	if (next->opcode == ZEND_CALL_TRAMPOLINE) {
+		return false;
+	}
 	call = next - 1;
 	if (next > frame->func->op_array.opcodes
 		&& (call->opcode == ZEND_DO_ICALL || call->opcode == ZEND_DO_FCALL || call->opcode == ZEND_DO_FCALL_BY_NAME
