@@ -292,6 +292,7 @@ See CHANGELOG.md.
   <file name="tests/php/checkpoints/grace.phpt" role="test"/>
   <file name="tests/php/checkpoints/kinds.phpt" role="test"/>
   <file name="tests/php/checkpoints/lost.inc" role="test"/>
+  <file name="tests/php/checkpoints/magic_call.phpt" role="test"/>
   <file name="tests/php/client/connections.phpt" role="test"/>
   <file name="tests/php/client/dsn.phpt" role="test"/>
   <file name="tests/php/client/dsn_invalid.phpt" role="test"/>

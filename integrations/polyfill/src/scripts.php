@@ -165,7 +165,7 @@ return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', rete
 end
 local function replicate(key)
 local left = redis.call('PTTL', key)
-if left >= 0 then
+if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then
 redis.call('PEXPIRE', key, math.max(left, 1))
 end
 return left
@@ -1339,7 +1339,7 @@ return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token
 end
 local function replicate(key)
 local left = redis.call('PTTL', key)
-if left >= 0 then
+if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then
 redis.call('PEXPIRE', key, math.max(left, 1))
 end
 return left
@@ -1843,7 +1843,7 @@ LUA,
 'renew' => <<<'LUA'
 local function replicate(key)
 local left = redis.call('PTTL', key)
-if left >= 0 then
+if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then
 redis.call('PEXPIRE', key, math.max(left, 1))
 end
 return left

@@ -164,8 +164,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_ATTACH] = {
 		"attach",
-		"5492c7c49db7637116231934f468ba6d3378111e",
-		1815,
+		"bd37a6311d5528e66fef18f50cf69261979a4c11",
+		1882,
 		"local function settle_fence(key, retention, now, stored)\n"
 		"if not stored then\n"
 		"return now\n"
@@ -197,7 +197,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function replicate(key)\n"
 		"local left = redis.call('PTTL', key)\n"
-		"if left >= 0 then\n"
+		"if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then\n"
 		"redis.call('PEXPIRE', key, math.max(left, 1))\n"
 		"end\n"
 		"return left\n"
@@ -1369,8 +1369,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_RENEW] = {
 		"permit_renew",
-		"d3100104e833a74e6cca36e377da4fe2f6cdc6e0",
-		1509,
+		"e5059aeeb48ab25d450a1b6c58dae26d7e1d1b5a",
+		1576,
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -1392,7 +1392,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function replicate(key)\n"
 		"local left = redis.call('PTTL', key)\n"
-		"if left >= 0 then\n"
+		"if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then\n"
 		"redis.call('PEXPIRE', key, math.max(left, 1))\n"
 		"end\n"
 		"return left\n"
@@ -2140,11 +2140,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RENEW] = {
 		"renew",
-		"4739765e3636900d668e1b7741d0a66df16a761b",
-		465,
+		"ed736814371ecd40fd6b333d7c4d74c36eb31667",
+		532,
 		"local function replicate(key)\n"
 		"local left = redis.call('PTTL', key)\n"
-		"if left >= 0 then\n"
+		"if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then\n"
 		"redis.call('PEXPIRE', key, math.max(left, 1))\n"
 		"end\n"
 		"return left\n"

@@ -17,6 +17,8 @@ $token = $holder->token();
 
 $before = lock_state('job', $redis);
 same(true, $client->renew('job', $token, 1.0), 'a shorter lease');
+// Often enough for the server's clock to tick inside a script.
+array_map(fn () => $client->renew('job', $token, 1.0), range(1, 1000));
 same($before, lock_state('job', $redis), 'shortens nothing');
 same(true, $client->renew('job', $token, 90.0), 'a longer one');
 between(60000, 90000, $redis->must('PTTL', lock_key('job')), 'lengthens it');
