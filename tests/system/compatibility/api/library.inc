@@ -128,6 +128,10 @@ function describe_packages(): array
 		$surface["package $manifest[name]"] = [];
 		foreach ($manifest['autoload']['psr-4'] ?? [] as $namespace => $path) {
 			foreach (php_files("$folder/$path") as $file) {
+				// This internal class loads only with DBAL 3, and DBAL 4 is installed here.
+				if (basename($file) === 'Dbal3Connection.php') {
+					continue;
+				}
 				$surface += describe_class($namespace . strtr(substr($file, strlen("$folder/$path"), -4), '/', '\\'));
 			}
 		}
