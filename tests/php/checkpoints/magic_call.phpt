@@ -27,6 +27,5 @@ $round = fn () => stops(fn () => client()->lock('job', 0.2, renewFor: 600.0)->sy
 same(array_fill(0, 30, true), array_map($round, range(1, 30)), 'every job was stopped');
 same(0, count($alive), 'no argument outlives its job');
 done();
-?>
 --EXPECT--
 2 checks passed

@@ -158,6 +158,10 @@ final class History
 		}
 		switch ($words[0]) {
 			case 'SET':
+				if (in_array('KEEPTTL', $words, true)) {
+					$words[2] === ($this->held[$key]['token'] ?? null) || $this->problem($run, 'rewrote a lock with another token');
+					return;
+				}
 				$until = $run->time + (int) $words[array_search('PX', $words, true) + 1] / 1000;
 				if (in_array('NX', $words, true)) {
 					// A fence is made only for a lock that was free.
