@@ -10,7 +10,9 @@ use RedisLock\Polyfill\Members;
 /** Several locks at once: all of them or none, as the extension redislock has it. */
 final class LockSet implements MutexSet
 {
-	use Members;
+	use Members {
+		release as private releaseMembers;
+	}
 
 	/** @var non-empty-array<array-key, \RedisLock> by their names, in the order in which everybody takes them */
 	private array $locks;
@@ -29,24 +31,30 @@ final class LockSet implements MutexSet
 
 	public function acquire(float $wait = 0.0): ?array
 	{
-		$until = Call::now() + Check::milliseconds('wait', $wait, 0.0, \RedisLock::MAX_WAIT) / 1000;
-		$this->isHeld() && throw new RedisLockError('This RedisLock\LockSet holds its locks already');
-		// Some of them, if others were lost.
-		$this->abandon();
+		$begun = false;
 		try {
-			$all = Call::undisturbed(function () use ($until): bool {
+			// All of it: PHP 8.2 can crash if a signal handler throws between two nested calls.
+			return Call::undisturbed(function () use ($wait, &$begun): ?array {
+				$until = Call::now() + Check::milliseconds('wait', $wait, 0.0, \RedisLock::MAX_WAIT) / 1000;
+				$this->isHeld() && throw new RedisLockError('This RedisLock\LockSet holds its locks already');
+				$begun = true;
+				// Some of them, if others were lost.
+				$this->abandon();
 				do {
 					$all = $this->takeAll($until);
-					$all || $this->abandon();
+					$all ? $this->beginOwnership() : $this->abandon();
 				} while (!$all && Call::now() < $until);
-				return $all;
+				return $all ? $this->fences() : null;
 			});
 		} catch (\Throwable $thrown) {
-			$this->abandon();
+			$begun && $this->abandon();
 			throw $thrown;
 		}
-		$all && $this->beginOwnership();
-		return $all ? $this->fences() : null;
+	}
+
+	public function release(): bool
+	{
+		return Call::undisturbed($this->releaseMembers(...));
 	}
 
 	/** False: somebody held one until then, or the first ones had expired when the last one was there. */
