@@ -63,13 +63,14 @@ same(null, $client->semaphore('job', 3)->acquire(), 'nobody jumps the queue');
 same(true, $held[1]->release(), 'another one leaves');
 check($line['s2']->hear() > 0, 'the second');
 leave_now($line['s1'], $line['s2']);
+// One at a time: waiters that are admitted together get their fences in any order.
+check($line['s3']->hear() > 0, 's3 has its turn');
 same(true, $held[2]->release(), 'now all three');
-foreach (['s3', 's4', 's5'] as $who) {
-	check($line[$who]->hear() > 0, "$who has its turn");
-	leave_now($line[$who]);
-}
-// The last two were called at the same time.
-same(['s1', 's2', 's3'], array_slice(check_permits($queue->history), -5, 3), 'in the order of the line');
+check($line['s4']->hear() > 0, 's4 has its turn');
+leave_now($line['s3']);
+check($line['s5']->hear() > 0, 's5 has its turn');
+leave_now($line['s4'], $line['s5']);
+same(['s1', 's2', 's3', 's4', 's5'], array_slice(check_permits($queue->history), -5), 'in the order of the line');
 wait_until(fn () => $queue->redis->must('EXISTS', lock_key('job')) === 0, 'nothing stays locked', 5.0);
 done();
 ?>
