@@ -447,6 +447,7 @@ See CHANGELOG.md.
   <file name="tests/php/keeper/renewals.phpt" role="test"/>
   <file name="tests/php/keeper/replicas.phpt" role="test"/>
   <file name="tests/php/keeper/told.phpt" role="test"/>
+  <file name="tests/php/keeper/unfinished_opcodes.phpt" role="test"/>
   <file name="tests/php/metrics/counters.phpt" role="test"/>
   <file name="tests/php/metrics/failures.phpt" role="test"/>
   <file name="tests/php/metrics/format.phpt" role="test"/>

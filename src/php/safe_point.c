@@ -146,6 +146,46 @@ static bool would_leak(const zend_execute_data *frame, zend_uchar type, znode_op
 }
 
 /*
+ * PHP unwinds as if the next opcode had run and failed. This does the part of its work that PHP then relies on.
+ * False: that is not possible.
+ */
+static bool prepare_unwinding(zend_execute_data *frame)
+{
+	const zend_op_array *code = &frame->func->op_array;
+	const zend_op *next = frame->opline;
+
+	/* Back from a finally block: it would run again, and the loops that a return has left would be freed again. */
+	if (next > code->opcodes && next[-1].opcode == ZEND_FAST_CALL) {
+		return false;
+	}
+	if (next + 1 < code->opcodes + code->last && next[1].opcode == ZEND_OP_DATA) {
+		return !would_leak(frame, next[1].op1_type, next[1].op1);
+	}
+	switch (next->opcode) {
+		case ZEND_ROPE_INIT:
+		case ZEND_ROPE_ADD: {
+			/* PHP frees the parts of an interpolated string up to and including this one. */
+			zend_string **parts = (zend_string **) ZEND_CALL_VAR(frame, next->result.var);
+
+			parts[next->opcode == ZEND_ROPE_ADD ? next->extended_value : 0] = ZSTR_EMPTY_ALLOC();
+			return true;
+		}
+		case ZEND_ROPE_END:
+			return false;
+		case ZEND_END_SILENCE:
+			if (E_HAS_ONLY_FATAL_ERRORS(EG(error_reporting))) {
+				EG(error_reporting) = (int) Z_LVAL_P(ZEND_CALL_VAR(frame, next->op1.var));
+			}
+			return true;
+		case ZEND_FREE:
+		case ZEND_FE_FREE:
+			return (next->extended_value & ZEND_FREE_ON_RETURN) == 0;
+		default:
+			return true;
+	}
+}
+
+/*
  * Whether an exception can be thrown here. PHP calls us between two opcodes, and then takes it for one of the second, which
  * has not begun. If that passes an argument, an argument is freed that is not there yet: PHP 8.2 crashes, with a handler of
  * pcntl as well. If it uses a value, nobody frees that: a statement would live, and its connection. Since PHP 8.4 we are
@@ -178,5 +218,5 @@ bool php_redislock_prepare_throw(zend_execute_data *frame)
 		return true;
 	}
 	return frame->call == NULL && !would_leak(frame, next->op1_type, next->op1)
-		&& !would_leak(frame, next->op2_type, next->op2);
+		&& !would_leak(frame, next->op2_type, next->op2) && prepare_unwinding(frame);
 }
