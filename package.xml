@@ -197,6 +197,7 @@ See CHANGELOG.md.
   <file name="src/lua/lib/admit.lua" role="src"/>
   <file name="src/lua/lib/clock.lua" role="src"/>
   <file name="src/lua/lib/enqueue.lua" role="src"/>
+  <file name="src/lua/lib/extend.lua" role="src"/>
   <file name="src/lua/lib/grant_fence.lua" role="src"/>
   <file name="src/lua/lib/hand_over.lua" role="src"/>
   <file name="src/lua/lib/has_queue.lua" role="src"/>
@@ -209,10 +210,12 @@ See CHANGELOG.md.
   <file name="src/lua/lib/proxies.lua" role="src"/>
   <file name="src/lua/lib/queue.lua" role="src"/>
   <file name="src/lua/lib/replicate.lua" role="src"/>
+  <file name="src/lua/lib/require_master.lua" role="src"/>
   <file name="src/lua/lib/reservation_left.lua" role="src"/>
   <file name="src/lua/lib/reserve.lua" role="src"/>
   <file name="src/lua/lib/settle_fence.lua" role="src"/>
   <file name="src/lua/lib/take_back.lua" role="src"/>
+  <file name="src/lua/lib/version.lua" role="src"/>
   <file name="src/lua/permit_acquire.lua" role="src"/>
   <file name="src/lua/permit_poke.lua" role="src"/>
   <file name="src/lua/permit_release.lua" role="src"/>

@@ -17,13 +17,20 @@
 --       {2}: reserved for a waiter. Nothing was done: only the wake list shows whether that waiter is coming
 --
 -- Each key, argument and table costs the server time, so callers omit defaults and the usual answer is plain text.
+--include lib/version.lua
 
 -- The usual case comes before the functions, because creating a function costs nearly as much as a command.
 -- This SET also makes a replica answer READONLY, instead of deciding from stale data.
-local holder = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2], 'GET')
+local holder
+if redis7 then
+	holder = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2], 'GET')
+else
+	local set = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])
+	holder = not set and redis.pcall('GET', KEYS[1]) or set.err and set
+end
 local retention = ARGV[3] or '86400000'
 local time, now, stored
-if not holder then
+if redis7 and not holder then
 	time = redis.pcall('TIME')
 	if not time.err then
 		now = #time[2] == 6 and time[1] .. time[2] or time[1] .. string.sub('000000' .. time[2], -6)
@@ -46,7 +53,9 @@ end
 
 local fence, problem, ahead
 if not holder then
-	if time.err then
+	if not time then
+		fence, problem, ahead = new_fence(KEYS[2], retention)
+	elseif time.err then
 		problem = time
 	else
 		fence, problem, ahead = settle_fence(KEYS[2], retention, now, stored)
@@ -60,7 +69,7 @@ end
 
 if type(holder) == 'table' then
 	-- With full memory Redis refuses even a SET that would change nothing. A held lock is still contention.
-	if string.sub(holder.err, 1, 3) ~= 'OOM' then
+	if not string.find(holder.err, 'OOM ') then
 		return holder
 	end
 	problem = holder

@@ -10,8 +10,10 @@
 --       {1, fence, milliseconds}: attached, with what is left of the lease
 --       {0}: the token does not hold the lock
 --       {2}: this call had attached, and another owner has got a fence since. A new number takes the lock over again
+--include lib/version.lua
 --include lib/new_fence.lua
 --include lib/replicate.lua
+--include lib/require_master.lua
 
 if redis.call('GET', KEYS[1]) == ARGV[1] then
 	-- The calls that attached to this lock and their fences, the last one first.
@@ -19,7 +21,7 @@ if redis.call('GET', KEYS[1]) == ARGV[1] then
 	local fence = string.match(calls, ARGV[4] .. ' (%d+)')
 	local left = redis.call('PTTL', KEYS[1])
 	if fence then
-		redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+		require_master(KEYS[1])
 		if string.sub(calls, 1, #ARGV[4]) ~= ARGV[4] or fence ~= redis.pcall('GET', KEYS[2]) then
 			return {2}
 		end
@@ -39,6 +41,5 @@ if redis.call('GET', KEYS[1]) == ARGV[1] then
 		math.max(tonumber(left), 1))
 	return {1, fence, left}
 end
--- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+require_master(KEYS[1])
 return {0}

@@ -3,11 +3,11 @@
 -- KEYS  lock, fence, wake list, wait flag
 -- Answers {1}: something was there. {0}: nothing was.
 --include lib/hand_over.lua
+--include lib/require_master.lua
 
 if redis.call('EXISTS', KEYS[1]) == 1 then
 	hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
 	return {1}
 end
--- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+require_master(KEYS[1])
 return {0}

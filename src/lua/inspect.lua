@@ -6,20 +6,22 @@
 -- {0, "", 0, ...} if nobody holds the lock. The last value says for how long this node sits out. A reservation for a
 -- waiter is no holder. If permits are in use, the token is empty, and one more value has for each holder: what is left of
 -- its lease in ms, its permits, the length of its token, the token.
+--include lib/version.lua
 --include lib/clock.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
+--include lib/require_master.lua
 
 -- list_holders(key): that value; "" if there are only invitations.
 local function list_holders(key)
 	local text, now = clock()
 	local ms = math.floor(now / 1000)
-	local entries = redis.call('ZRANGE', key, ms, '+inf', 'BYSCORE', 'WITHSCORES')
+	local entries = redis.call('ZRANGE', key, '0', '-1', 'WITHSCORES')
 	local tokens, permits, left = {}, {}, {}
 	for i = 1, #entries, 2 do
 		-- Only random tokens, which have 32 digits, hold more than one permit.
 		local token = string.match(entries[i], '^(' .. string.rep('%x', 32) .. '):%d+$') or entries[i]
-		if string.sub(token, 1, 1) ~= '~' then
+		if string.sub(token, 1, 1) ~= '~' and tonumber(entries[i + 1]) >= ms then
 			if not permits[token] then
 				tokens[#tokens + 1] = token
 			end
@@ -34,8 +36,7 @@ local function list_holders(key)
 end
 
 local holder = redis.call('GET', KEYS[1])
--- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+require_master(KEYS[1])
 local fence = redis.pcall('GET', KEYS[2])
 if type(fence) ~= 'string' or #fence > 16 then
 	fence = ''

@@ -6,6 +6,7 @@
 --       7 the hand-over that woke the caller, or ""   8 its ticket, or ""
 --       9 ... tokens of earlier sends of this call whose answers were lost
 -- Answers the fence as text; or {0, ms until something may change without a release, ticket or ""}.
+--include lib/version.lua
 --include lib/holders.lua
 --include lib/settle_fence.lua
 

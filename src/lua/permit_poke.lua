@@ -3,6 +3,7 @@
 -- KEYS  as for permit_acquire
 -- ARGV  1 ticket   2 weight   3 limit   4 only to leave: the hand-over that woke the caller, or ""
 -- Answers {0, ms until something may change without a release}; {1, 0}: the caller has a reservation.
+--include lib/version.lua
 --include lib/admit.lua
 
 local caller = entry_of(table.concat(ARGV, ' ', 1, 3))

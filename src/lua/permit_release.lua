@@ -4,6 +4,7 @@
 --       nobody is woken, and waiters find the free permits by themselves
 -- ARGV  1 token   2 weight   3 limit
 -- Answers 1: given back. {0, ""}: not ours.
+--include lib/version.lua
 --include lib/holders.lua
 
 drop_expired_holders()

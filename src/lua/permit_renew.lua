@@ -3,31 +3,34 @@
 -- KEYS  lock, holders
 -- ARGV  1 token   2 lease in ms   3 weight
 -- Answers {1, what is left of the lease in ms}. {0}: the token holds no permit.
+--include lib/version.lua
 --include lib/clock.lua
+--include lib/extend.lua
 --include lib/permits.lua
 --include lib/replicate.lua
+--include lib/require_master.lua
 
 local text, now = clock()
 local ms = math.floor(now / 1000)
 local state = redis.call('GET', KEYS[1])
 if state == ARGV[1] then
 	-- The answer to permit_turn was lost, and it is exclusive.
-	redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')
+	extend(KEYS[1], ARGV[2])
 	return {1, replicate(KEYS[1])}
 end
 local ends = state and string.sub(state, 1, 7) == 'shared:' and redis.call('ZSCORE', KEYS[2], ARGV[1])
 if not ends or tonumber(ends) < ms then
-	-- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.
-	redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+	require_master(KEYS[1])
 	return {0}
 end
 -- First, because with full memory Redis refuses a ZADD before a script has written.
-if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then
+if not extend(KEYS[1], ARGV[2]) then
 	replicate(KEYS[1])
 end
 redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', '(' .. ms)
+ends = math.max(tonumber(ends), ms + ARGV[2])
 for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do
-	redis.call('ZADD', KEYS[2], 'GT', ms + ARGV[2], permit)
+	redis.call('ZADD', KEYS[2], ends, permit)
 end
-redis.call('PEXPIRE', KEYS[2], ARGV[2], 'GT')
-return {1, math.max(tonumber(ends) - ms, tonumber(ARGV[2]))}
+extend(KEYS[2], ARGV[2])
+return {1, ends - ms}

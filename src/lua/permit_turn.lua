@@ -3,6 +3,7 @@
 -- ARGV  1 token   2 lease in ms   3 retention of the fence in ms   4 "shared" or "exclusive": what to become
 --       5 the fence of the holder: it tells a late send of an earlier call from this one
 -- Answers the new fence as text. {0}: not ours, or not alone.
+--include lib/version.lua
 --include lib/admit.lua
 --include lib/new_fence.lua
 

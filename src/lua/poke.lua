@@ -5,6 +5,7 @@
 -- Answers
 --       {0, milliseconds}: held, with what is left of the lease; -1: the lock has no time to live
 --       {1, milliseconds}: reserved for a waiter, with what is left of the reservation
+--include lib/version.lua
 --include lib/reserve.lua
 --include lib/reservation_left.lua
 --include lib/has_queue.lua
@@ -14,7 +15,7 @@
 local flag = has_queue(KEYS[4]) and string.format('%.0f999 0 01 0 0', string.sub(clock(), 1, -4) - 1) or '1'
 local raised = redis.pcall('SET', KEYS[4], flag, 'PX', ARGV[1])
 -- Full memory does not keep a waiter from waiting. Anything else, such as READONLY, does.
-if raised.err and string.sub(raised.err, 1, 3) ~= 'OOM' then
+if raised.err and not string.find(raised.err, 'OOM ') then
 	return raised
 end
 local holder = redis.call('GET', KEYS[1])

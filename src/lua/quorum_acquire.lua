@@ -6,6 +6,7 @@
 --       {1, fence}: granted
 --       {0, milliseconds}: held, with what is left of the lease; -1: the lock has no time to live
 --       {2, milliseconds}: this node sits out, for that long
+--include lib/version.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
 --include lib/grant_fence.lua
@@ -25,7 +26,7 @@ if not set then
 end
 if set.err then
 	-- With full memory Redis refuses even a SET that would change nothing. A held lock is still contention.
-	if string.sub(set.err, 1, 3) == 'OOM' and redis.call('EXISTS', KEYS[1]) == 1 then
+	if string.find(set.err, 'OOM ') and redis.call('EXISTS', KEYS[1]) == 1 then
 		return {0, redis.call('PTTL', KEYS[1])}
 	end
 	return set

@@ -5,9 +5,11 @@
 --       {1, fence, milliseconds}: attached, with what is left of the lease
 --       {0}: the token does not hold the lock here
 --       {2, milliseconds}: this node sits out, for that long
+--include lib/version.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
 --include lib/grant_fence.lua
+--include lib/require_master.lua
 
 local time, problem = node_time()
 if not time then
@@ -18,8 +20,7 @@ if not ready then
 	return {2, left}
 end
 if redis.call('GET', KEYS[1]) ~= ARGV[1] then
-	-- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.
-	redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+	require_master(KEYS[1])
 	return {0}
 end
 local fence

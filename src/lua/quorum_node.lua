@@ -3,6 +3,7 @@
 -- KEYS  node
 -- ARGV  1 run_id of this server   2 "check", or "serve" to put it into service
 -- Answers {1}: in service. {0, milliseconds}: it would sit out for that long.
+--include lib/version.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
 

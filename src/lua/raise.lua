@@ -8,8 +8,10 @@
 --       {1, stored fence, 0}: an equal or larger one was stored before
 --       {0}: the token does not hold the lock here
 --       {2, milliseconds}: this node sits out, for that long
+--include lib/version.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
+--include lib/require_master.lua
 
 local time, problem = node_time()
 if not time then
@@ -21,8 +23,7 @@ if not ready then
 end
 local stored = redis.call('GET', KEYS[2])
 if redis.call('GET', KEYS[1]) ~= ARGV[1] or (ARGV[5] ~= '' and stored ~= ARGV[5]) then
-	-- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.
-	redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+	require_master(KEYS[1])
 	return {0}
 end
 if stored and #stored <= 16 and string.find(stored, '^[1-9]%d*$') and tonumber(stored) >= tonumber(ARGV[2]) then

@@ -34,8 +34,8 @@ if ours then
 	end
 	return 1
 end
--- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+--include lib/require_master.lua
+require_master(KEYS[1])
 local stored = KEYS[2] and redis.pcall('GET', KEYS[2])
 if type(stored) ~= 'string' or #stored > 16 then
 	stored = ''

@@ -3,12 +3,14 @@
 -- KEYS  lock
 -- ARGV  1 token   2 lease in ms
 -- Answers {1, what is left of the lease in ms}. {0}: the token does not hold the lock.
---include lib/replicate.lua
+--include lib/version.lua
+--include lib/extend.lua
 
 if redis.call('GET', KEYS[1]) == ARGV[1] then
-	if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then
+	if extend(KEYS[1], ARGV[2]) then
 		return {1, ARGV[2]}
 	end
+	--include lib/replicate.lua
 	local left = replicate(KEYS[1])
 	if left >= 0 then
 		return {1, left}
@@ -17,6 +19,6 @@ if redis.call('GET', KEYS[1]) == ARGV[1] then
 	redis.call('PEXPIRE', KEYS[1], ARGV[2])
 	return {1, ARGV[2]}
 end
--- A write without effect: it makes a replica answer READONLY, instead of deciding from stale data.
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+--include lib/require_master.lua
+require_master(KEYS[1])
 return {0}

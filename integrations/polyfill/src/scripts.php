@@ -2,10 +2,26 @@
 /* Made by scripts/generate from src/lua: do not edit. */
 return [
 'acquire' => <<<'LUA'
-local holder = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2], 'GET')
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
+local holder
+if redis7 then
+holder = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2], 'GET')
+else
+local set = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])
+holder = not set and redis.pcall('GET', KEYS[1]) or set.err and set
+end
 local retention = ARGV[3] or '86400000'
 local time, now, stored
-if not holder then
+if redis7 and not holder then
 time = redis.pcall('TIME')
 if not time.err then
 now = #time[2] == 6 and time[1] .. time[2] or time[1] .. string.sub('000000' .. time[2], -6)
@@ -42,7 +58,12 @@ if time.err then
 return nil, time
 end
 local now = time[1] .. string.sub('000000' .. time[2], -6)
+if redis7 then
 return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))
+end
+local stored = redis.pcall('GET', key)
+local set = type(stored) == 'table' and stored or redis.pcall('SET', key, now, 'PX', retention)
+return settle_fence(key, retention, now, set.err and set or stored)
 end
 local function take_back(lock, token)
 local deleted = redis.pcall('DEL', lock)
@@ -67,7 +88,9 @@ return ahead and {1, fence, ahead} or fence
 end
 local fence, problem, ahead
 if not holder then
-if time.err then
+if not time then
+fence, problem, ahead = new_fence(KEYS[2], retention)
+elseif time.err then
 problem = time
 else
 fence, problem, ahead = settle_fence(KEYS[2], retention, now, stored)
@@ -79,7 +102,7 @@ end
 return granted(fence, ahead)
 end
 if type(holder) == 'table' then
-if string.sub(holder.err, 1, 3) ~= 'OOM' then
+if not string.find(holder.err, 'OOM ') then
 return holder
 end
 problem = holder
@@ -134,6 +157,16 @@ end
 return {0, left}
 LUA,
 'attach' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
 local function settle_fence(key, retention, now, stored)
 if not stored then
 return now
@@ -161,7 +194,12 @@ if time.err then
 return nil, time
 end
 local now = time[1] .. string.sub('000000' .. time[2], -6)
+if redis7 then
 return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))
+end
+local stored = redis.pcall('GET', key)
+local set = type(stored) == 'table' and stored or redis.pcall('SET', key, now, 'PX', retention)
+return settle_fence(key, retention, now, set.err and set or stored)
 end
 local function replicate(key)
 local left = redis.call('PTTL', key)
@@ -170,12 +208,22 @@ redis.call('PEXPIRE', key, math.max(left, 1))
 end
 return left
 end
+local function require_master(key)
+if redis.REDIS_VERSION_NUM then
+return redis.call('PEXPIRE', key, 0, 'GT')
+end
+local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
+local refused = redis.pcall('SET', key, '', never)
+if refused and not string.find(refused.err, 'OOM ') then
+redis.call('SET', key, '', never)
+end
+end
 if redis.call('GET', KEYS[1]) == ARGV[1] then
 local calls = redis.call('GET', KEYS[3]) or ''
 local fence = string.match(calls, ARGV[4] .. ' (%d+)')
 local left = redis.call('PTTL', KEYS[1])
 if fence then
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+require_master(KEYS[1])
 if string.sub(calls, 1, #ARGV[4]) ~= ARGV[4] or fence ~= redis.pcall('GET', KEYS[2]) then
 return {2}
 end
@@ -194,7 +242,7 @@ redis.call('SET', KEYS[3], string.sub(ARGV[4] .. ' ' .. fence .. ' ' .. calls, 1
 math.max(tonumber(left), 1))
 return {1, fence, left}
 end
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+require_master(KEYS[1])
 return {0}
 LUA,
 'force_release' => <<<'LUA'
@@ -237,14 +285,34 @@ elseif not flag or not reserve(lock, fence_key, wake_key) then
 redis.call('DEL', lock)
 end
 end
+local function require_master(key)
+if redis.REDIS_VERSION_NUM then
+return redis.call('PEXPIRE', key, 0, 'GT')
+end
+local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
+local refused = redis.pcall('SET', key, '', never)
+if refused and not string.find(refused.err, 'OOM ') then
+redis.call('SET', key, '', never)
+end
+end
 if redis.call('EXISTS', KEYS[1]) == 1 then
 hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
 return {1}
 end
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+require_master(KEYS[1])
 return {0}
 LUA,
 'inspect' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
 local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
@@ -271,14 +339,24 @@ return false, over - now
 end
 return true
 end
+local function require_master(key)
+if redis.REDIS_VERSION_NUM then
+return redis.call('PEXPIRE', key, 0, 'GT')
+end
+local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
+local refused = redis.pcall('SET', key, '', never)
+if refused and not string.find(refused.err, 'OOM ') then
+redis.call('SET', key, '', never)
+end
+end
 local function list_holders(key)
 local text, now = clock()
 local ms = math.floor(now / 1000)
-local entries = redis.call('ZRANGE', key, ms, '+inf', 'BYSCORE', 'WITHSCORES')
+local entries = redis.call('ZRANGE', key, '0', '-1', 'WITHSCORES')
 local tokens, permits, left = {}, {}, {}
 for i = 1, #entries, 2 do
 local token = string.match(entries[i], '^(' .. string.rep('%x', 32) .. '):%d+$') or entries[i]
-if string.sub(token, 1, 1) ~= '~' then
+if string.sub(token, 1, 1) ~= '~' and tonumber(entries[i + 1]) >= ms then
 if not permits[token] then
 tokens[#tokens + 1] = token
 end
@@ -292,7 +370,7 @@ end
 return table.concat(tokens)
 end
 local holder = redis.call('GET', KEYS[1])
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+require_master(KEYS[1])
 local fence = redis.pcall('GET', KEYS[2])
 if type(fence) ~= 'string' or #fence > 16 then
 fence = ''
@@ -322,6 +400,16 @@ redis.call('PEXPIRE', KEYS[1], 500)
 return {1}
 LUA,
 'permit_acquire' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
 local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
@@ -690,6 +778,16 @@ local left = write_queue(caller)
 return fence or problem or {0, left, caller and caller.ticket or ''}
 LUA,
 'permit_poke' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
 local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
@@ -1001,6 +1099,16 @@ read_queue(caller.limit, state and ARGV[4])
 return {0, write_queue(admit(not ARGV[4] and caller or nil, reserve_for))}
 LUA,
 'permit_release' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
 local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
@@ -1318,10 +1426,27 @@ write_queue(admit())
 return 1
 LUA,
 'permit_renew' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
 local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
 return now, tonumber(now)
+end
+local function extend(key, lease)
+if redis7 then
+return redis.call('PEXPIRE', key, lease, 'GT') == 1
+end
+local left = redis.call('PTTL', key)
+return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1
 end
 local function permits(token, weight)
 if weight == 1 then
@@ -1344,29 +1469,50 @@ redis.call('PEXPIRE', key, math.max(left, 1))
 end
 return left
 end
+local function require_master(key)
+if redis.REDIS_VERSION_NUM then
+return redis.call('PEXPIRE', key, 0, 'GT')
+end
+local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
+local refused = redis.pcall('SET', key, '', never)
+if refused and not string.find(refused.err, 'OOM ') then
+redis.call('SET', key, '', never)
+end
+end
 local text, now = clock()
 local ms = math.floor(now / 1000)
 local state = redis.call('GET', KEYS[1])
 if state == ARGV[1] then
-redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')
+extend(KEYS[1], ARGV[2])
 return {1, replicate(KEYS[1])}
 end
 local ends = state and string.sub(state, 1, 7) == 'shared:' and redis.call('ZSCORE', KEYS[2], ARGV[1])
 if not ends or tonumber(ends) < ms then
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+require_master(KEYS[1])
 return {0}
 end
-if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then
+if not extend(KEYS[1], ARGV[2]) then
 replicate(KEYS[1])
 end
 redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', '(' .. ms)
+ends = math.max(tonumber(ends), ms + ARGV[2])
 for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do
-redis.call('ZADD', KEYS[2], 'GT', ms + ARGV[2], permit)
+redis.call('ZADD', KEYS[2], ends, permit)
 end
-redis.call('PEXPIRE', KEYS[2], ARGV[2], 'GT')
-return {1, math.max(tonumber(ends) - ms, tonumber(ARGV[2]))}
+extend(KEYS[2], ARGV[2])
+return {1, ends - ms}
 LUA,
 'permit_turn' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
 local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
@@ -1691,7 +1837,12 @@ if time.err then
 return nil, time
 end
 local now = time[1] .. string.sub('000000' .. time[2], -6)
+if redis7 then
 return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))
+end
+local stored = redis.pcall('GET', key)
+local set = type(stored) == 'table' and stored or redis.pcall('SET', key, now, 'PX', retention)
+return settle_fence(key, retention, now, set.err and set or stored)
 end
 local token, weight = ARGV[1], ARGV[4] == 'shared' and 1 or 0
 drop_expired_holders()
@@ -1719,6 +1870,16 @@ end
 return fence
 LUA,
 'poke' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
 local function reserve(lock, fence_key, wake_key)
 local number = redis.pcall('GET', fence_key)
 if type(number) ~= 'string' or #number > 16 then
@@ -1761,7 +1922,7 @@ return now, tonumber(now)
 end
 local flag = has_queue(KEYS[4]) and string.format('%.0f999 0 01 0 0', string.sub(clock(), 1, -4) - 1) or '1'
 local raised = redis.pcall('SET', KEYS[4], flag, 'PX', ARGV[1])
-if raised.err and string.sub(raised.err, 1, 3) ~= 'OOM' then
+if raised.err and not string.find(raised.err, 'OOM ') then
 return raised
 end
 local holder = redis.call('GET', KEYS[1])
@@ -1833,7 +1994,17 @@ redis.call('DEL', KEYS[1])
 end
 return 1
 end
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+local function require_master(key)
+if redis.REDIS_VERSION_NUM then
+return redis.call('PEXPIRE', key, 0, 'GT')
+end
+local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
+local refused = redis.pcall('SET', key, '', never)
+if refused and not string.find(refused.err, 'OOM ') then
+redis.call('SET', key, '', never)
+end
+end
+require_master(KEYS[1])
 local stored = KEYS[2] and redis.pcall('GET', KEYS[2])
 if type(stored) ~= 'string' or #stored > 16 then
 stored = ''
@@ -1841,16 +2012,33 @@ end
 return {0, stored}
 LUA,
 'renew' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
+local function extend(key, lease)
+if redis7 then
+return redis.call('PEXPIRE', key, lease, 'GT') == 1
+end
+local left = redis.call('PTTL', key)
+return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1
+end
+if redis.call('GET', KEYS[1]) == ARGV[1] then
+if extend(KEYS[1], ARGV[2]) then
+return {1, ARGV[2]}
+end
 local function replicate(key)
 local left = redis.call('PTTL', key)
 if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then
 redis.call('PEXPIRE', key, math.max(left, 1))
 end
 return left
-end
-if redis.call('GET', KEYS[1]) == ARGV[1] then
-if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then
-return {1, ARGV[2]}
 end
 local left = replicate(KEYS[1])
 if left >= 0 then
@@ -1859,7 +2047,17 @@ end
 redis.call('PEXPIRE', KEYS[1], ARGV[2])
 return {1, ARGV[2]}
 end
-redis.call('PEXPIRE', KEYS[1], 0, 'GT')
+local function require_master(key)
+if redis.REDIS_VERSION_NUM then
+return redis.call('PEXPIRE', key, 0, 'GT')
+end
+local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
+local refused = redis.pcall('SET', key, '', never)
+if refused and not string.find(refused.err, 'OOM ') then
+redis.call('SET', key, '', never)
+end
+end
+require_master(KEYS[1])
 return {0}
 LUA,
 ];

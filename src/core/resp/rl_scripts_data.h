@@ -29,12 +29,28 @@ typedef enum rl_script_id {
 static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	[RL_SCRIPT_ACQUIRE] = {
 		"acquire",
-		"29174d39462520e399efc84332bcff51301ad9cb",
-		3472,
-		"local holder = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2], 'GET')\n"
+		"96f6a4a1f0c42c283a8d176c5aab711cc54f737d",
+		4314,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
+		"local holder\n"
+		"if redis7 then\n"
+		"holder = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2], 'GET')\n"
+		"else\n"
+		"local set = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])\n"
+		"holder = not set and redis.pcall('GET', KEYS[1]) or set.err and set\n"
+		"end\n"
 		"local retention = ARGV[3] or '86400000'\n"
 		"local time, now, stored\n"
-		"if not holder then\n"
+		"if redis7 and not holder then\n"
 		"time = redis.pcall('TIME')\n"
 		"if not time.err then\n"
 		"now = #time[2] == 6 and time[1] .. time[2] or time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -71,7 +87,12 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"return nil, time\n"
 		"end\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
+		"if redis7 then\n"
 		"return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))\n"
+		"end\n"
+		"local stored = redis.pcall('GET', key)\n"
+		"local set = type(stored) == 'table' and stored or redis.pcall('SET', key, now, 'PX', retention)\n"
+		"return settle_fence(key, retention, now, set.err and set or stored)\n"
 		"end\n"
 		"local function take_back(lock, token)\n"
 		"local deleted = redis.pcall('DEL', lock)\n"
@@ -96,7 +117,9 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local fence, problem, ahead\n"
 		"if not holder then\n"
-		"if time.err then\n"
+		"if not time then\n"
+		"fence, problem, ahead = new_fence(KEYS[2], retention)\n"
+		"elseif time.err then\n"
 		"problem = time\n"
 		"else\n"
 		"fence, problem, ahead = settle_fence(KEYS[2], retention, now, stored)\n"
@@ -108,7 +131,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"return granted(fence, ahead)\n"
 		"end\n"
 		"if type(holder) == 'table' then\n"
-		"if string.sub(holder.err, 1, 3) ~= 'OOM' then\n"
+		"if not string.find(holder.err, 'OOM ') then\n"
 		"return holder\n"
 		"end\n"
 		"problem = holder\n"
@@ -164,8 +187,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_ATTACH] = {
 		"attach",
-		"bd37a6311d5528e66fef18f50cf69261979a4c11",
-		1882,
+		"5250f7c94bbe6c228a2420e645697bd916dbf943",
+		2765,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function settle_fence(key, retention, now, stored)\n"
 		"if not stored then\n"
 		"return now\n"
@@ -193,7 +226,12 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"return nil, time\n"
 		"end\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
+		"if redis7 then\n"
 		"return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))\n"
+		"end\n"
+		"local stored = redis.pcall('GET', key)\n"
+		"local set = type(stored) == 'table' and stored or redis.pcall('SET', key, now, 'PX', retention)\n"
+		"return settle_fence(key, retention, now, set.err and set or stored)\n"
 		"end\n"
 		"local function replicate(key)\n"
 		"local left = redis.call('PTTL', key)\n"
@@ -202,12 +240,22 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"return left\n"
 		"end\n"
+		"local function require_master(key)\n"
+		"if redis.REDIS_VERSION_NUM then\n"
+		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"end\n"
+		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
+		"local refused = redis.pcall('SET', key, '', never)\n"
+		"if refused and not string.find(refused.err, 'OOM ') then\n"
+		"redis.call('SET', key, '', never)\n"
+		"end\n"
+		"end\n"
 		"if redis.call('GET', KEYS[1]) == ARGV[1] then\n"
 		"local calls = redis.call('GET', KEYS[3]) or ''\n"
 		"local fence = string.match(calls, ARGV[4] .. ' (%d+)')\n"
 		"local left = redis.call('PTTL', KEYS[1])\n"
 		"if fence then\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"require_master(KEYS[1])\n"
 		"if string.sub(calls, 1, #ARGV[4]) ~= ARGV[4] or fence ~= redis.pcall('GET', KEYS[2]) then\n"
 		"return {2}\n"
 		"end\n"
@@ -226,13 +274,13 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"math.max(tonumber(left), 1))\n"
 		"return {1, fence, left}\n"
 		"end\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"require_master(KEYS[1])\n"
 		"return {0}"
 	},
 	[RL_SCRIPT_FORCE_RELEASE] = {
 		"force_release",
-		"c0a91d48ba2092a64228ded726f26d56c8656437",
-		1348,
+		"16dc34b8145e204f6e76ea4f33dc7a82ac72d0c4",
+		1658,
 		"local function reserve(lock, fence_key, wake_key)\n"
 		"local number = redis.pcall('GET', fence_key)\n"
 		"if type(number) ~= 'string' or #number > 16 then\n"
@@ -272,17 +320,37 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"redis.call('DEL', lock)\n"
 		"end\n"
 		"end\n"
+		"local function require_master(key)\n"
+		"if redis.REDIS_VERSION_NUM then\n"
+		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"end\n"
+		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
+		"local refused = redis.pcall('SET', key, '', never)\n"
+		"if refused and not string.find(refused.err, 'OOM ') then\n"
+		"redis.call('SET', key, '', never)\n"
+		"end\n"
+		"end\n"
 		"if redis.call('EXISTS', KEYS[1]) == 1 then\n"
 		"hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])\n"
 		"return {1}\n"
 		"end\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"require_master(KEYS[1])\n"
 		"return {0}"
 	},
 	[RL_SCRIPT_INSPECT] = {
 		"inspect",
-		"eb7406f6f367a8104075722a717eef675bde808c",
-		2239,
+		"b9118fd1440de916fb9df6f00e22ca9ef3535c11",
+		2939,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -309,14 +377,24 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"return true\n"
 		"end\n"
+		"local function require_master(key)\n"
+		"if redis.REDIS_VERSION_NUM then\n"
+		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"end\n"
+		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
+		"local refused = redis.pcall('SET', key, '', never)\n"
+		"if refused and not string.find(refused.err, 'OOM ') then\n"
+		"redis.call('SET', key, '', never)\n"
+		"end\n"
+		"end\n"
 		"local function list_holders(key)\n"
 		"local text, now = clock()\n"
 		"local ms = math.floor(now / 1000)\n"
-		"local entries = redis.call('ZRANGE', key, ms, '+inf', 'BYSCORE', 'WITHSCORES')\n"
+		"local entries = redis.call('ZRANGE', key, '0', '-1', 'WITHSCORES')\n"
 		"local tokens, permits, left = {}, {}, {}\n"
 		"for i = 1, #entries, 2 do\n"
 		"local token = string.match(entries[i], '^(' .. string.rep('%x', 32) .. '):%d+$') or entries[i]\n"
-		"if string.sub(token, 1, 1) ~= '~' then\n"
+		"if string.sub(token, 1, 1) ~= '~' and tonumber(entries[i + 1]) >= ms then\n"
 		"if not permits[token] then\n"
 		"tokens[#tokens + 1] = token\n"
 		"end\n"
@@ -330,7 +408,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"return table.concat(tokens)\n"
 		"end\n"
 		"local holder = redis.call('GET', KEYS[1])\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"require_master(KEYS[1])\n"
 		"local fence = redis.pcall('GET', KEYS[2])\n"
 		"if type(fence) ~= 'string' or #fence > 16 then\n"
 		"fence = ''\n"
@@ -364,8 +442,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_ACQUIRE] = {
 		"permit_acquire",
-		"40645d00865e230aedef627b058514853c3f4037",
-		12374,
+		"74e5360f71e559635a78b0b539eeca4af8fba03a",
+		12741,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -735,8 +823,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_POKE] = {
 		"permit_poke",
-		"c31657e8af8a5101df50e061d39b4e58aa1c74f8",
-		10379,
+		"e98758dc0313dc08c49a6fb32cc59f957d43ac68",
+		10746,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -1049,8 +1147,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_RELEASE] = {
 		"permit_release",
-		"581e7693683bdafe364ac68b42828c66c6203d79",
-		10185,
+		"f326b1dd7a7f2360f07fc97f75ac82c10efd4677",
+		10552,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -1369,12 +1477,29 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_RENEW] = {
 		"permit_renew",
-		"e5059aeeb48ab25d450a1b6c58dae26d7e1d1b5a",
-		1576,
+		"2301b925be25f6003e0893f716d3397f31de9251",
+		2415,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
 		"return now, tonumber(now)\n"
+		"end\n"
+		"local function extend(key, lease)\n"
+		"if redis7 then\n"
+		"return redis.call('PEXPIRE', key, lease, 'GT') == 1\n"
+		"end\n"
+		"local left = redis.call('PTTL', key)\n"
+		"return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1\n"
 		"end\n"
 		"local function permits(token, weight)\n"
 		"if weight == 1 then\n"
@@ -1397,32 +1522,53 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"return left\n"
 		"end\n"
+		"local function require_master(key)\n"
+		"if redis.REDIS_VERSION_NUM then\n"
+		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"end\n"
+		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
+		"local refused = redis.pcall('SET', key, '', never)\n"
+		"if refused and not string.find(refused.err, 'OOM ') then\n"
+		"redis.call('SET', key, '', never)\n"
+		"end\n"
+		"end\n"
 		"local text, now = clock()\n"
 		"local ms = math.floor(now / 1000)\n"
 		"local state = redis.call('GET', KEYS[1])\n"
 		"if state == ARGV[1] then\n"
-		"redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT')\n"
+		"extend(KEYS[1], ARGV[2])\n"
 		"return {1, replicate(KEYS[1])}\n"
 		"end\n"
 		"local ends = state and string.sub(state, 1, 7) == 'shared:' and redis.call('ZSCORE', KEYS[2], ARGV[1])\n"
 		"if not ends or tonumber(ends) < ms then\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"require_master(KEYS[1])\n"
 		"return {0}\n"
 		"end\n"
-		"if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 0 then\n"
+		"if not extend(KEYS[1], ARGV[2]) then\n"
 		"replicate(KEYS[1])\n"
 		"end\n"
 		"redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', '(' .. ms)\n"
+		"ends = math.max(tonumber(ends), ms + ARGV[2])\n"
 		"for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do\n"
-		"redis.call('ZADD', KEYS[2], 'GT', ms + ARGV[2], permit)\n"
+		"redis.call('ZADD', KEYS[2], ends, permit)\n"
 		"end\n"
-		"redis.call('PEXPIRE', KEYS[2], ARGV[2], 'GT')\n"
-		"return {1, math.max(tonumber(ends) - ms, tonumber(ARGV[2]))}"
+		"extend(KEYS[2], ARGV[2])\n"
+		"return {1, ends - ms}"
 	},
 	[RL_SCRIPT_PERMIT_TURN] = {
 		"permit_turn",
-		"f304e334af4863fc92db8ee974427a89a069d632",
-		11538,
+		"f05cae52015c9ab0e4a252456568f20901d21164",
+		12127,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function clock()\n"
 		"local time = redis.call('TIME')\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
@@ -1747,7 +1893,12 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"return nil, time\n"
 		"end\n"
 		"local now = time[1] .. string.sub('000000' .. time[2], -6)\n"
+		"if redis7 then\n"
 		"return settle_fence(key, retention, now, redis.pcall('SET', key, now, 'PX', retention, 'GET'))\n"
+		"end\n"
+		"local stored = redis.pcall('GET', key)\n"
+		"local set = type(stored) == 'table' and stored or redis.pcall('SET', key, now, 'PX', retention)\n"
+		"return settle_fence(key, retention, now, set.err and set or stored)\n"
 		"end\n"
 		"local token, weight = ARGV[1], ARGV[4] == 'shared' and 1 or 0\n"
 		"drop_expired_holders()\n"
@@ -1776,8 +1927,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_POKE] = {
 		"poke",
-		"ee1c0b9d8f41a80b8df8431a072f7e91cf60b7c6",
-		1547,
+		"22f5352a51e380084d902805c033ae6977d42cdb",
+		1912,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function reserve(lock, fence_key, wake_key)\n"
 		"local number = redis.pcall('GET', fence_key)\n"
 		"if type(number) ~= 'string' or #number > 16 then\n"
@@ -1820,7 +1981,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local flag = has_queue(KEYS[4]) and string.format('%.0f999 0 01 0 0', string.sub(clock(), 1, -4) - 1) or '1'\n"
 		"local raised = redis.pcall('SET', KEYS[4], flag, 'PX', ARGV[1])\n"
-		"if raised.err and string.sub(raised.err, 1, 3) ~= 'OOM' then\n"
+		"if raised.err and not string.find(raised.err, 'OOM ') then\n"
 		"return raised\n"
 		"end\n"
 		"local holder = redis.call('GET', KEYS[1])\n"
@@ -1835,8 +1996,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_QUORUM_ACQUIRE] = {
 		"quorum_acquire",
-		"3f235a2e6bc48eef2566165d112ca25cc2be4258",
-		2063,
+		"1414e72572bed6ba3fc4f81d39ac97bfb1d74424",
+		2424,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function node_time()\n"
 		"local time = redis.pcall('TIME')\n"
 		"if time.err then\n"
@@ -1900,7 +2071,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"return {0, redis.call('PTTL', KEYS[1])}\n"
 		"end\n"
 		"if set.err then\n"
-		"if string.sub(set.err, 1, 3) == 'OOM' and redis.call('EXISTS', KEYS[1]) == 1 then\n"
+		"if string.find(set.err, 'OOM ') and redis.call('EXISTS', KEYS[1]) == 1 then\n"
 		"return {0, redis.call('PTTL', KEYS[1])}\n"
 		"end\n"
 		"return set\n"
@@ -1915,8 +2086,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_QUORUM_ATTACH] = {
 		"quorum_attach",
-		"e5cd626d89052c81c097927b33d7c406ebd0cd3f",
-		1806,
+		"2e80c587179d9038bdace8e08f43eb762614aae6",
+		2483,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function node_time()\n"
 		"local time = redis.pcall('TIME')\n"
 		"if time.err then\n"
@@ -1961,6 +2142,16 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"return fence\n"
 		"end\n"
+		"local function require_master(key)\n"
+		"if redis.REDIS_VERSION_NUM then\n"
+		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"end\n"
+		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
+		"local refused = redis.pcall('SET', key, '', never)\n"
+		"if refused and not string.find(refused.err, 'OOM ') then\n"
+		"redis.call('SET', key, '', never)\n"
+		"end\n"
+		"end\n"
 		"local time, problem = node_time()\n"
 		"if not time then\n"
 		"return problem\n"
@@ -1970,7 +2161,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"return {2, left}\n"
 		"end\n"
 		"if redis.call('GET', KEYS[1]) ~= ARGV[1] then\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"require_master(KEYS[1])\n"
 		"return {0}\n"
 		"end\n"
 		"local fence\n"
@@ -1987,8 +2178,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_QUORUM_NODE] = {
 		"quorum_node",
-		"6ae1eb5265d7989f71bab6817cf4845da3b9ade0",
-		850,
+		"13210c50f30c14d78d41423367f7eacb55b3a843",
+		1217,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function node_time()\n"
 		"local time = redis.pcall('TIME')\n"
 		"if time.err then\n"
@@ -2026,8 +2227,18 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RAISE] = {
 		"raise",
-		"c7c52f36cdbe95cabcf767e78ccaba8727925844",
-		1194,
+		"002f38ebf6af8d6f39771b8dd7513e04424c2aba",
+		1871,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
 		"local function node_time()\n"
 		"local time = redis.pcall('TIME')\n"
 		"if time.err then\n"
@@ -2049,6 +2260,16 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"return true\n"
 		"end\n"
+		"local function require_master(key)\n"
+		"if redis.REDIS_VERSION_NUM then\n"
+		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"end\n"
+		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
+		"local refused = redis.pcall('SET', key, '', never)\n"
+		"if refused and not string.find(refused.err, 'OOM ') then\n"
+		"redis.call('SET', key, '', never)\n"
+		"end\n"
+		"end\n"
 		"local time, problem = node_time()\n"
 		"if not time then\n"
 		"return problem\n"
@@ -2059,7 +2280,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local stored = redis.call('GET', KEYS[2])\n"
 		"if redis.call('GET', KEYS[1]) ~= ARGV[1] or (ARGV[5] ~= '' and stored ~= ARGV[5]) then\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"require_master(KEYS[1])\n"
 		"return {0}\n"
 		"end\n"
 		"if stored and #stored <= 16 and string.find(stored, '^[1-9]%d*$') and tonumber(stored) >= tonumber(ARGV[2]) then\n"
@@ -2071,8 +2292,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RELEASE] = {
 		"release",
-		"d0d3597465ebe0b45c947cc2588e3356c1c194b3",
-		1946,
+		"93172068d2d183266db182e4af19fe2a295e0429",
+		2256,
 		"local ours = redis.call('GET', KEYS[1]) == ARGV[1]\n"
 		"local fence = ARGV[2] or ''\n"
 		"if ours and fence == '' and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then\n"
@@ -2131,7 +2352,17 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"return 1\n"
 		"end\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"local function require_master(key)\n"
+		"if redis.REDIS_VERSION_NUM then\n"
+		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"end\n"
+		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
+		"local refused = redis.pcall('SET', key, '', never)\n"
+		"if refused and not string.find(refused.err, 'OOM ') then\n"
+		"redis.call('SET', key, '', never)\n"
+		"end\n"
+		"end\n"
+		"require_master(KEYS[1])\n"
 		"local stored = KEYS[2] and redis.pcall('GET', KEYS[2])\n"
 		"if type(stored) ~= 'string' or #stored > 16 then\n"
 		"stored = ''\n"
@@ -2140,18 +2371,35 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RENEW] = {
 		"renew",
-		"ed736814371ecd40fd6b333d7c4d74c36eb31667",
-		532,
+		"30319dce77492dd30449ef7688dc7f60744c4e17",
+		1416,
+		"local redis7 = redis.REDIS_VERSION_NUM\n"
+		"if not redis7 then\n"
+		"if redis.replicate_commands then\n"
+		"redis.replicate_commands()\n"
+		"end\n"
+		"local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')\n"
+		"if old then\n"
+		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
+		"end\n"
+		"end\n"
+		"local function extend(key, lease)\n"
+		"if redis7 then\n"
+		"return redis.call('PEXPIRE', key, lease, 'GT') == 1\n"
+		"end\n"
+		"local left = redis.call('PTTL', key)\n"
+		"return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1\n"
+		"end\n"
+		"if redis.call('GET', KEYS[1]) == ARGV[1] then\n"
+		"if extend(KEYS[1], ARGV[2]) then\n"
+		"return {1, ARGV[2]}\n"
+		"end\n"
 		"local function replicate(key)\n"
 		"local left = redis.call('PTTL', key)\n"
 		"if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then\n"
 		"redis.call('PEXPIRE', key, math.max(left, 1))\n"
 		"end\n"
 		"return left\n"
-		"end\n"
-		"if redis.call('GET', KEYS[1]) == ARGV[1] then\n"
-		"if redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then\n"
-		"return {1, ARGV[2]}\n"
 		"end\n"
 		"local left = replicate(KEYS[1])\n"
 		"if left >= 0 then\n"
@@ -2160,7 +2408,17 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"redis.call('PEXPIRE', KEYS[1], ARGV[2])\n"
 		"return {1, ARGV[2]}\n"
 		"end\n"
-		"redis.call('PEXPIRE', KEYS[1], 0, 'GT')\n"
+		"local function require_master(key)\n"
+		"if redis.REDIS_VERSION_NUM then\n"
+		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"end\n"
+		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
+		"local refused = redis.pcall('SET', key, '', never)\n"
+		"if refused and not string.find(refused.err, 'OOM ') then\n"
+		"redis.call('SET', key, '', never)\n"
+		"end\n"
+		"end\n"
+		"require_master(KEYS[1])\n"
 		"return {0}"
 	},
 };

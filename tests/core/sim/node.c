@@ -306,6 +306,7 @@ static void run_script(node *node, wire *wire, const store_text *arguments, int 
 	node->known[id] = true;
 	node->store.time_us = node_clock(node);
 	node->store.dirty = false;
+	node->store.redis6 = sim_profile.redis6;
 	reply.length = 0;
 	rules_before_script(node, (rl_script_id) id, arguments + 3);
 	script_run((rl_script_id) id, &node->store, arguments + 3, keys, count - 3, &reply);

@@ -221,6 +221,7 @@ void profile_trace(void)
 		p->overloaded ? "; overloaded" : "", p->no_blpop ? "; no BLPOP" : "", p->long_gap ? "; long gaps" : "",
 		p->long_leases ? "; long leases" : "",
 		p->chosen_tokens ? "; chosen tokens" : "");
+	sim_trace("Redis %d", p->redis6 ? 6 : 7);
 	if (p->cluster) {
 		sim_trace("%d masters, %d must acknowledge; changes %d, up to %lld us apart; a master is missed after %lld us",
 			p->masters, p->replicas, (int) p->changes, (long long) p->change_every, (long long) p->node_timeout_us);

@@ -79,6 +79,7 @@ typedef struct profile {
 	bool clients_set_clocks;
 	bool long_gap;              /* longer than the retention of fences */
 	bool long_leases;           /* of a quorum: up to the longest; and clients come back after the sit-out of a node */
+	bool redis6;                /* the servers behave as Redis 6.0 */
 	bool no_blpop;              /* the server refuses BLPOP */
 	int early_ends;             /* percent of the BLPOPs that the server ends too early */
 	int most_connections;       /* of a node */

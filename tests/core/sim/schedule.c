@@ -52,6 +52,7 @@ static void begin(uint64_t seed, profile_kind kind, bool trace)
 	sim_begin(seed, trace);
 	events_clear();
 	profile_draw(kind);
+	sim_profile.redis6 = seed % 7 < 2;
 	profile_trace();
 	wire_clear();
 	node_begin(sim_profile.nodes);

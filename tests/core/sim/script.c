@@ -279,9 +279,21 @@ static void set_table(const char *name, const store_text *texts, int count)
 	lua_setglobal(lua, name);
 }
 
+/* The fields by which lib/version.lua tells the versions apart. */
+static void set_version(bool redis6)
+{
+	lua_getglobal(lua, "redis");
+	lua_pushboolean(lua, true);
+	lua_setfield(lua, -2, "setresp");
+	lua_pushboolean(lua, !redis6);
+	lua_setfield(lua, -2, "REDIS_VERSION_NUM");
+	lua_pop(lua, 1);
+}
+
 void script_run(rl_script_id id, store *on, const store_text *arguments, int key_count, int count, rl_buffer *reply)
 {
 	current = on;
+	set_version(on->redis6);
 	set_table("KEYS", arguments, key_count);
 	set_table("ARGV", arguments + key_count, count - key_count);
 	lua_rawgeti(lua, LUA_REGISTRYINDEX, compiled[id]);

@@ -108,14 +108,16 @@ static store_result set(store *store, const store_text *arguments, int count)
 {
 	static char old[STORE_TEXT];
 	store_key *key;
-	bool only_new = false, get = false, keep = false;
+	bool only_new = false, only_old = false, get = false, keep = false;
 	int64_t expires = 0;
 	store_result result = {.kind = STORE_OK};
 
 	for (int i = 3; i < count; i++) {
 		if (is(arguments[i], "NX")) {
 			only_new = true;
-		} else if (is(arguments[i], "GET")) {
+		} else if (is(arguments[i], "XX")) {
+			only_old = true;
+		} else if (is(arguments[i], "GET") && !store->redis6) {
 			get = true;
 		} else if (is(arguments[i], "KEEPTTL")) {
 			keep = true;
@@ -144,7 +146,7 @@ static store_result set(store *store, const store_text *arguments, int count)
 			result = (store_result) {.kind = STORE_STRING, .text = {old, key->text_length}};
 		}
 	}
-	if (only_new && key != NULL) {
+	if (key != NULL ? only_new : only_old) {
 		return get ? result : nil();
 	}
 	if (key == NULL) {
@@ -211,7 +213,7 @@ static store_result expire(store *store, const store_text *arguments, int count)
 		return integer(0);
 	}
 	if (count == 4) {
-		if (!is(arguments[3], "GT")) {
+		if (!is(arguments[3], "GT") || store->redis6) {
 			stop("the option of PEXPIRE", arguments[3]);
 		}
 		/* Never is later than any time. */
@@ -375,23 +377,19 @@ static bool sorts_after(const store_item *item, int64_t score, store_text member
 	return item->score != score ? item->score > score : strncmp(item->text, member.data, member.length) >= 0;
 }
 
-/* ZADD key [GT] score member ... */
+/* ZADD key score member ... */
 static store_result add_scored(store *store, const store_text *arguments, int count)
 {
-	bool greater = is(arguments[2], "GT");
 	store_key *key = store->full ? NULL : get_items(store, arguments[1], STORE_IS_SORTED);
 	int added = 0;
 
 	if (key == NULL) {
 		return error(store->full ? full : wrong_type);
 	}
-	for (int i = greater ? 3 : 2; i + 1 < count; i += 2) {
+	for (int i = 2; i + 1 < count; i += 2) {
 		int64_t score = number(arguments[i]);
 		int at = find_item(key, arguments[i + 1]);
 
-		if (at >= 0 && greater && score <= key->items[at].score) {
-			continue;
-		}
 		store->dirty = store->dirty || at < 0 || score != key->items[at].score;
 		if (at >= 0) {
 			key->item_count--;

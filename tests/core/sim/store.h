@@ -1,5 +1,5 @@
 /*
- * What one Redis server keeps, and the few commands that the scripts of redislock use on it, as Redis 7 runs them.
+ * What one Redis server keeps, and the few commands that the scripts of redislock use on it, as Redis 6 or 7 does.
  * Sources: https://redis.io/docs/latest/commands/ and, for what is not said there, db.c, expire.c and t_string.c of
  * Redis 7.0: a key is there up to and including the millisecond at which it expires.
  */
@@ -55,6 +55,7 @@ typedef struct store {
 	int64_t time_us;    /* the server's clock: set before every command, and standing still during a script */
 	bool full;          /* commands that need memory fail */
 	bool read_only;     /* commands that write fail */
+	bool redis6;        /* it has only the options of Redis 6.0 */
 	bool dirty;         /* a command has changed something: only such commands are replicated */
 } store;
 

@@ -26,7 +26,7 @@ final class ScriptedLock
 				return run(name, unpack(words))
 			end
 		end
-		local redis = {call = with_clock(real.call), pcall = with_clock(real.pcall)}
+		local redis = setmetatable({call = with_clock(real.call), pcall = with_clock(real.pcall)}, {__index = real})
 
 		LUA;
 	private const EXPIRE = <<<'LUA'
