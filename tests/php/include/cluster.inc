@@ -38,12 +38,12 @@ final class Cluster
 		}
 		[$this->nodes, $this->ids] = [$nodes, $ids];
 		foreach ([[0, 5460], [5461, 10922], [10923, 16383]] as $i => [$first, $last]) {
-			$nodes[$i]->connect()->must('CLUSTER', 'ADDSLOTSRANGE', $first, $last);
+			$nodes[$i]->connect()->must('CLUSTER', 'ADDSLOTS', ...range($first, $last));
 			$nodes[$i]->connect()->must('CLUSTER', 'SET-CONFIG-EPOCH', $i + 1);
 		}
 		foreach ($nodes as $i => $node) {
 			foreach (array_slice($nodes, $i + 1) as $other) {
-				$node->connect()->must('CLUSTER', 'MEET', '127.0.0.1', $other->port, $other->connect()->must('CONFIG', 'GET', 'cluster-port')[1]);
+				$node->connect()->must('CLUSTER', 'MEET', '127.0.0.1', $other->port, $other->busPort);
 			}
 		}
 		for ($i = 3; $i < count($nodes); $i++) {

@@ -15,6 +15,26 @@ final class RespError
 
 final class RespConnection
 {
+	/** PEXPIRETIME, which Redis 6 lacks. There it is the time plus PTTL, both read within one millisecond. */
+	public const EXPIRES_AT = <<<'LUA'
+		local function expires_at(key)
+			if redis.REDIS_VERSION_NUM then
+				return redis.call('PEXPIRETIME', key)
+			end
+			local function ms()
+				local time = redis.call('TIME')
+				return time[1] * 1000 + math.floor(time[2] / 1000)
+			end
+			while true do
+				local before, left = ms(), redis.call('PTTL', key)
+				if ms() == before then
+					return left < 0 and left or before + left
+				end
+			end
+		end
+
+		LUA;
+
 	/** @var resource */
 	private $stream;
 
@@ -87,6 +107,13 @@ final class RespConnection
 		throw new RuntimeException("not RESP: $line");
 	}
 
+	/** When the key expires, in Unix milliseconds. -1: never. -2: there is no such key. */
+	public function expiresAt(string $key): int
+	{
+		$at = $this->command('PEXPIRETIME', $key);
+		return is_int($at) ? $at : $this->must('EVAL', self::EXPIRES_AT . 'return expires_at(KEYS[1])', 1, $key);
+	}
+
 	/** INFO as name => value. @return array<string, string> */
 	public function info(string $section): array
 	{
@@ -105,7 +132,7 @@ final class RespConnection
 		$calls = [];
 		foreach ($this->info('commandstats') as $name => $text) {
 			$name = substr($name, strlen('cmdstat_'));
-			if (!in_array($name, ['info', 'config|get', 'config|resetstat'], true)) {
+			if (!in_array($name, ['info', 'config', 'config|get', 'config|resetstat'], true)) {
 				$calls[$name] = (int) substr($text, strlen('calls='));
 			}
 		}

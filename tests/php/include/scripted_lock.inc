@@ -7,7 +7,7 @@ require_once __DIR__ . '/shared.inc';
 final class ScriptedLock
 {
 	// The clock starts a day ahead, so that the server expires nothing by itself.
-	private const CLOCK = <<<'LUA'
+	private const CLOCK = RespConnection::EXPIRES_AT . <<<'LUA'
 		local real, time = redis, table.remove(ARGV)
 		local ms = math.floor(time / 1000)
 		local function with_clock(run)
@@ -16,12 +16,14 @@ final class ScriptedLock
 				if name == 'TIME' then
 					return {string.sub(time, 1, -7), string.sub(time, -6)}
 				elseif name == 'PTTL' then
-					local at = run('PEXPIRETIME', ...)
+					local at = expires_at(...)
 					return at < 0 and at or at - ms
 				elseif name == 'PEXPIRE' then
 					name, words[2] = 'PEXPIREAT', ms + words[2]
 				elseif name == 'SET' and words[3] == 'PX' then
-					words[3], words[4] = 'PXAT', ms + words[4]
+					local reply = run(name, words[1], words[2], unpack(words, 5))
+					run('PEXPIREAT', words[1], ms + words[4])
+					return reply
 				end
 				return run(name, unpack(words))
 			end
@@ -29,9 +31,9 @@ final class ScriptedLock
 		local redis = setmetatable({call = with_clock(real.call), pcall = with_clock(real.pcall)}, {__index = real})
 
 		LUA;
-	private const EXPIRE = <<<'LUA'
+	private const EXPIRE = RespConnection::EXPIRES_AT . <<<'LUA'
 		for _, key in ipairs(redis.call('KEYS', '*')) do
-			local at = redis.call('PEXPIRETIME', key)
+			local at = expires_at(key)
 			assert(at > 0, key .. ' never expires')
 			if at < tonumber(ARGV[1]) then redis.call('DEL', key) end
 		end

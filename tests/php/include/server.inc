@@ -30,10 +30,19 @@ final class RedisServer
 			esac
 		done
 		SH;
+	/** Options that an older server would not start with. */
+	private const OPTIONS_SINCE = [
+		'cluster-allow-replica-migration' => '6.2',
+		'cluster-port' => '7.0',
+		'enable-debug-command' => '7.0',
+		'enable-protected-configs' => '7.0',
+	];
 
 	public readonly string $dir;
 	public readonly string $socket;
 	public ?int $port;
+	/** Of a cluster node. */
+	public readonly int $busPort;
 	public int $pid = 0;
 
 	/** @var resource */
@@ -49,7 +58,7 @@ final class RedisServer
 		$this->dir = rtrim(sys_get_temp_dir(), '/') . '/redislock-' . getmypid() . '-' . bin2hex(random_bytes(4));
 		mkdir($this->dir, 0700) || throw new RuntimeException("cannot make $this->dir");
 		$this->socket = "$this->dir/redis.sock";
-		$this->port = $tcp ? free_port() : null;
+		$this->port = $tcp ? free_port(isset($options['cluster-enabled']) && redis_is_before('7.0')) : null;
 		$this->options = $options + [
 			'bind' => '127.0.0.1',
 			'port' => (string) ($this->port ?? 0),
@@ -65,8 +74,10 @@ final class RedisServer
 		}
 		if (isset($options['cluster-enabled'])) {
 			// By default it is the port + 10000, which may be taken, or more than there are.
-			$this->options['cluster-port'] = (string) free_port();
+			$this->busPort = redis_is_before('7.0') ? $this->port + 10_000 : free_port();
+			$this->options['cluster-port'] = (string) $this->busPort;
 		}
+		$this->options = array_diff_key($this->options, array_filter(self::OPTIONS_SINCE, redis_is_before(...)));
 		$command = [redis_binary()];
 		if ($sentinel) {
 			// A sentinel keeps in its file what it knows.
@@ -148,6 +159,9 @@ final class RedisServer
 	{
 		$redis = $this->connect();
 		$old = $this->port;
+		if (isset($this->options['cluster-enabled'])) {
+			$redis->must('CONFIG', 'SET', 'cluster-announce-bus-port', $this->busPort);
+		}
 		wait_until(fn () => $redis->command('CONFIG', 'SET', 'port', $this->port = free_port()) === 'OK', 'a new port');
 		if (isset($this->options['cluster-enabled'])) {
 			$redis->must('CONFIG', 'SET', 'cluster-announce-port', $this->port);
@@ -229,7 +243,8 @@ function is_replicated(RespConnection $redis): bool
 	}
 	$replicas = count(preg_grep('/^slave\d+$/', array_keys($info)));
 	// Up to a second after both say that they are connected, a replica gets no commands. So this is one; it names no key.
-	return $replicas === 0 || $redis->must('FUNCTION', 'FLUSH') === 'OK' && $redis->must('WAIT', $replicas, 1000) === $replicas;
+	$write = redis_is_before('7.0') ? ['SCRIPT', 'LOAD', 'return'] : ['FUNCTION', 'FLUSH'];
+	return $replicas === 0 || $redis->must(...$write) && $redis->must('WAIT', $replicas, 1000) === $replicas;
 }
 
 /** The server program: TEST_REDIS_SERVER, or what the PATH has. Null: none. */
@@ -254,16 +269,29 @@ function redis_binary(): string
 	return find_redis_binary() ?? throw new RuntimeException('neither redis-server nor valkey-server is in the PATH');
 }
 
+/** Whether the server program is older than that version. */
+function redis_is_before(string $version): bool
+{
+	static $found;
+	if ($found === null) {
+		$output = (string) shell_exec('LD_PRELOAD= ' . escapeshellarg(redis_binary()) . ' --version');
+		preg_match('/ v=(\S+)/', $output, $found) || throw new RuntimeException("no version in: $output");
+	}
+	return version_compare($found[1], $version, '<');
+}
+
 /**
  * A TCP port that was free a moment ago. It is below those that the system gives to outgoing connections: one of these
  * could take the port of a server that was killed, even a client that tries to reach it, which is then connected to itself.
+ *
+ * @param bool $withBus the port + 10000 is free too, which a cluster node of Redis 6 needs
  */
-function free_port(): int
+function free_port(bool $withBus = false): int
 {
 	for ($try = 0; $try < 1000; $try++) {
-		$port = random_int(10_000, 32_000);
+		$port = random_int(10_000, $withBus ? 22_000 : 32_000);
 		$socket = @stream_socket_server("tcp://127.0.0.1:$port");
-		if ($socket !== false) {
+		if ($socket !== false && (!$withBus || @stream_socket_server('tcp://127.0.0.1:' . $port + 10_000))) {
 			fclose($socket);
 			return $port;
 		}

@@ -83,7 +83,7 @@ function lock_state(string $name, ?RespConnection $redis = null): array
 	$redis ??= redis();
 	return [
 		'value' => $redis->must('GET', lock_key($name)),
-		'expires' => $redis->must('PEXPIRETIME', lock_key($name)),
+		'expires' => $redis->expiresAt(lock_key($name)),
 		'fence' => $redis->must('GET', fence_key($name)),
 	];
 }

@@ -24,7 +24,7 @@ foreach ($ways as $way => [$client, $owner, $fail]) {
 	$lock = $client->lock('job', 9.0, renewFor: 3600.0);
 	$fence = $lock->acquire();
 	// Just after a fail-over a node may still say that another one has it.
-	$state = fn () => is_int($end = $owner()->connect()->command('PEXPIRETIME', lock_key('job'))) ? $end : 0;
+	$state = fn () => is_int($end = $owner()->connect()->command('EVAL', RespConnection::EXPIRES_AT . 'return expires_at(KEYS[1])', 1, lock_key('job'))) ? $end : 0;
 	$fail();
 	wait_until(fn () => $state() > 0, "$way: another server has it");
 	$before = $state();

@@ -17,8 +17,8 @@ $client = new RedisLock\Client($server->tcpDsn('unused'), prefix(), login: funct
 	return ['app', $password ?? throw new DomainException('no token')];
 });
 $awaitRenewal = function (string $name, string $what) use ($redis): void {
-	$end = $redis->must('PEXPIRETIME', lock_key($name));
-	wait_until(fn () => $redis->must('PEXPIRETIME', lock_key($name)) > $end, $what);
+	$end = $redis->expiresAt(lock_key($name));
+	wait_until(fn () => $redis->expiresAt(lock_key($name)) > $end, $what);
 };
 
 $holders = [

@@ -112,7 +112,7 @@ $workers = [];
 foreach ($ends as $how => [$code]) {
 	$workers[$how] = new Worker('require_once ' . var_export(__DIR__ . '/kept.inc', true) . ';
 		$lock = client()->lock($argument, 1.0, renewFor: 3600.0); $lock->acquire(); usleep(500_000);
-		tell((int) redis()->must("PEXPIRETIME", lock_key($argument))); hear(); ' . $code, "end by $how");
+		tell((int) redis()->expiresAt(lock_key($argument))); hear(); ' . $code, "end by $how");
 }
 foreach ($ends as $how => [$code, $released, $status]) {
 	$workers[$how]->hear();

@@ -91,7 +91,7 @@ foreach (['release', 'detach', 'destructor'] as $way) {
 		'detach' => $lock->detach(),
 		'destructor' => $lock = null,
 	};
-	$before = $redis->must('PEXPIRETIME', lock_key($way));
+	$before = $redis->expiresAt(lock_key($way));
 	if ($way === 'detach') {
 		wait_until(fn () => $redis->must('EXISTS', lock_key($way)) === 0, 'the lease of a detached lock ends');
 	} else {

@@ -21,9 +21,9 @@ $holders = [
 ];
 foreach ($holders as $name => $holder) {
 	$name === 'shared' ? $holder->acquireRead() : $holder->acquire();
-	[$before, $end] = [$changes(), $redis->must('PEXPIRETIME', lock_key($name))];
+	[$before, $end] = [$changes(), $redis->expiresAt(lock_key($name))];
 	check($holder->renew(1.0) && $changes() > $before, "$name: a shorter renewal writes");
-	check($redis->must('PEXPIRETIME', lock_key($name)) >= $end, "$name: and shortens nothing");
+	check($redis->expiresAt(lock_key($name)) >= $end, "$name: and shortens nothing");
 }
 
 // Nor has a command whose first send did the work.

@@ -14,12 +14,12 @@ foreach (['abc', '{"owner":"node-7"}', "binary \0\xff", str_repeat('x', 1000), '
 	// In between another library takes the lock: it knows nothing of fences.
 	same('OK', redis()->must('SET', lock_key('job'), $token, 'NX', 'PX', 20000), 'another library takes it');
 	same(null, $lock->acquire(), 'it is held');
-	$expires = redis()->must('PEXPIRETIME', lock_key('job'));
+	$expires = redis()->expiresAt(lock_key('job'));
 	$fence = $lock->attach($token);
 	check($fence > $last, 'a larger fence each time', last: $last, fence: $fence);
 	$last = $fence;
 	same($token, $lock->token(), 'token() is the one of the other library');
-	same($expires, redis()->must('PEXPIRETIME', lock_key('job')), 'the lease is the one it had');
+	same($expires, redis()->expiresAt(lock_key('job')), 'the lease is the one it had');
 	between(0.1, 20.0, $lock->remaining(), 'remaining() is what is left of that, not our lease');
 	same(true, $lock->release(), 'released');
 

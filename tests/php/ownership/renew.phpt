@@ -11,7 +11,7 @@ require __DIR__ . '/../include/shared.inc';
 $lock = client()->lock('job', 30.0);
 $fence = $lock->acquire();
 $token = $lock->token();
-$expires = fn () => redis()->must('PEXPIRETIME', lock_key('job'));
+$expires = fn () => redis()->expiresAt(lock_key('job'));
 
 $before = $expires();
 same(true, $lock->renew(60.0), 'longer');

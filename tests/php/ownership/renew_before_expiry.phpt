@@ -10,7 +10,7 @@ require __DIR__ . '/../include/shared.inc';
 
 $lock = client()->lock('job', 2.0);
 $lock->acquire();
-$first = redis()->must('PEXPIRETIME', lock_key('job'));
+$first = redis()->expiresAt(lock_key('job'));
 $refused = $lost = $taken = 0;
 do {
 	$refused += $lock->renew() ? 0 : 1;
@@ -21,7 +21,7 @@ do {
 same(0, $refused, 'every renew() was true');
 same(0, $lost, 'it was held all the time');
 same(0, $taken, 'nobody else got it');
-check(redis()->must('PEXPIRETIME', lock_key('job')) > $first + 200, 'the key lives beyond its first end');
+check(redis()->expiresAt(lock_key('job')) > $first + 200, 'the key lives beyond its first end');
 same(true, $lock->release(), 'and it is ours to give back');
 done();
 ?>

@@ -71,7 +71,7 @@ same(null, $mine->getPrevious(), 'unchanged');
 // What was renewed is not lost.
 $lock = client()->lock('job', 1.0);
 same('renewed', $lock->synchronized(function (int $fence, RedisLock $lock) {
-	$end = redis()->must('PEXPIRETIME', lock_key('job'));
+	$end = redis()->expiresAt(lock_key('job'));
 	$lock->renew(60.0);
 	wait_until(function () use ($end) {
 		[$seconds, $micro] = redis()->must('TIME');
