@@ -5,6 +5,7 @@
 #include <hiredis/hiredis.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct rl_reply_reader {
 	redisReader *parser;
@@ -67,6 +68,56 @@ static void *add_number_line(const redisReadTask *task, char kind, long long num
 	return add_line(task, kind, digits, (size_t) snprintf(digits, sizeof(digits), "%lld", number));
 }
 
+/*
+ * Redis 6 puts a location before the error of a command inside a script, which hides its code:
+ *     ERR Error running script (call to f_<hash>): @user_script:9: @user_script: 9: -READONLY You can't write...
+ * Returns the error without it, as Redis 7 sends it. *has_code is false if it needs "ERR " in front.
+ */
+static rl_slice unwrap_script_error(rl_slice text, bool *has_code)
+{
+	static const char location[] = "@user_script:";
+	size_t start = 0, capitals = 0;
+
+	if (!rl_slice_begins_with(text, location) && !rl_slice_begins_with(text, "ERR Error running script")) {
+		return text;
+	}
+	for (size_t at = 0; at < text.length; at++) {
+		if (rl_slice_begins_with(rl_slice_make(text.data + at, text.length - at), location)) {
+			start = at + sizeof(location) - 1;
+		}
+	}
+	while (start < text.length && strchr("0123456789: -", text.data[start]) != NULL) {
+		start++;
+	}
+	text = rl_slice_make(text.data + start, text.length - start);
+	while (text.length > 0 && text.data[text.length - 1] == ' ') {
+		text.length--;
+	}
+	while (capitals < text.length && text.data[capitals] >= 'A' && text.data[capitals] <= 'Z') {
+		capitals++;
+	}
+	*has_code = capitals >= 3;
+	return text;
+}
+
+static void *store_error(rl_reply *reply, rl_value *value, rl_slice text)
+{
+	bool has_code = true;
+
+	text = unwrap_script_error(text, &has_code);
+	if (!rl_buffer_reserve(&reply->text, text.length + sizeof("ERR "))) {
+		return NULL;
+	}
+	value->type = RL_REPLY_ERROR;
+	value->offset = reply->text.length;
+	if (!has_code) {
+		rl_buffer_append(&reply->text, "ERR ", strlen("ERR "));
+	}
+	rl_buffer_append(&reply->text, text.data, text.length);
+	value->length = reply->text.length - value->offset;
+	return reply;
+}
+
 static void *create_string(const redisReadTask *task, char *data, size_t length)
 {
 	rl_reply *reply = task->privdata;
@@ -86,8 +137,7 @@ static void *create_string(const redisReadTask *task, char *data, size_t length)
 			value->type = RL_REPLY_STATUS;
 			break;
 		case REDIS_REPLY_ERROR:
-			value->type = RL_REPLY_ERROR;
-			break;
+			return store_error(reply, value, rl_slice_make(data, length));
 		default:
 			return NULL;
 	}

@@ -87,6 +87,10 @@ static store_kind run_command(lua_State *state)
 			break;
 		case STORE_ERROR:
 			push_table(state, "err", result.text);
+			if (current->redis6) {
+				lua_pushfstring(state, "@user_script: 1: -%s", result.text.data);
+				lua_setfield(state, -2, "err");
+			}
 			break;
 	}
 	return result.kind;
