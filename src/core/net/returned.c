@@ -56,8 +56,16 @@ void rl_returned_add(rl_returned **list, rl_endpoint *answered, rl_slice error, 
 		return;
 	}
 	if (rl_redirection_read(error, &redirection)) {
-		rl_endpoint *target = rl_redirection_endpoint(&redirection, answered);
+		rl_command command, reduced;
+		rl_endpoint *target;
 
+		/* Redis 6 answers ASK as soon as one key is missing, although the lock may still be there. */
+		rl_command_restore(&command, copy);
+		if (redirection.asks && rl_command_reduce(&command, &reduced)) {
+			append(list, rl_endpoint_retain(answered), false, true, copy);
+			return;
+		}
+		target = rl_redirection_endpoint(&redirection, answered);
 		if (target != NULL && strcmp(target->address, answered->address) == 0) {
 			rl_endpoint_reconnect(target, rl_clock_now());
 		}

@@ -66,7 +66,9 @@ bool cluster_turns_away(node *node, wire *wire, const store_text *keys, int coun
 		refuse(wire, "-CLUSTERDOWN The cluster is down\r\n");
 		return true;
 	}
-	if ((node->migrating && missing > 0 && missing < count) || (node->importing && asking && missing > 0 && count > 1)) {
+	/* The source of Redis 6 answers ASK even if it has some of the keys. */
+	if ((node->migrating && missing > 0 && missing < count && !sim_profile.redis6)
+			|| (node->importing && asking && missing > 0 && count > 1)) {
 		refuse(wire, "-TRYAGAIN Multiple keys request during rehashing of slot\r\n");
 		return true;
 	}

@@ -29,9 +29,11 @@ $cluster->moveSlot($key, before: function (RedisServer $source, RedisServer $tar
 	same(true, $confirmed->release(), 'open: released');
 	same(true, $unconfirmed->release(confirm: false), 'open: released without waiting');
 	server_error('TRYAGAIN', fn () => $cluster->client(timeout: 0.3)->lock('{batch}free')->acquire(), 'open for longer than the call may take');
-	$before = $refused($source, 'TRYAGAIN');
+	// The source of Redis 6 answers ASK, and the target refuses.
+	$refuser = redis_is_before('7.0') ? $target : $source;
+	$before = $refused($refuser, 'TRYAGAIN');
 	$acquirer = new Worker('tell((new RedisLock\Client($argument, prefix()))->lock("{batch}free")->acquire());', $cluster->dsn());
-	wait_until(fn () => $refused($source, 'TRYAGAIN') > $before, 'the acquirer is told to try again');
+	wait_until(fn () => $refused($refuser, 'TRYAGAIN') > $before, 'the acquirer is told to try again');
 });
 check($acquirer->hear() > 0, 'an acquirer without a wait gets the lock when the slot has moved');
 same(['output' => '', 'status' => 0], $acquirer->end(), 'the acquirer ends');
