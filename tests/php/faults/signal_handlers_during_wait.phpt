@@ -29,6 +29,8 @@ same('waits', $waiter->hear(), 'it waits');
 $waits(1);
 $times = [];
 for ($i = 0; $i < 25; $i++) {
+	// A signal that arrives while the last handler still runs is seen only at the next check, 100 ms later.
+	wait_until(fn () => str_contains(file_get_contents("/proc/$waiter->pid/stat"), ') S '), 'it waits again');
 	$begin = hrtime(true);
 	posix_kill($waiter->pid, SIGUSR1);
 	$waiter->hear() === 'handled' || throw new RuntimeException('not handled');
