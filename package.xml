@@ -84,6 +84,7 @@ See CHANGELOG.md.
   <file name="src/core/base/status.c" role="src"/>
   <file name="src/core/base/thread.c" role="src"/>
   <file name="src/core/base/timers.c" role="src"/>
+  <file name="src/core/call/admin.c" role="src"/>
   <file name="src/core/call/batch.c" role="src"/>
   <file name="src/core/call/call.c" role="src"/>
   <file name="src/core/call/client.c" role="src"/>
@@ -98,6 +99,7 @@ See CHANGELOG.md.
   <file name="src/core/call/pipeline_io.c" role="src"/>
   <file name="src/core/call/prelude.c" role="src"/>
   <file name="src/core/call/retry.c" role="src"/>
+  <file name="src/core/call/rl_admin.h" role="src"/>
   <file name="src/core/call/rl_batch.h" role="src"/>
   <file name="src/core/call/rl_call.h" role="src"/>
   <file name="src/core/call/rl_call_private.h" role="src"/>
@@ -242,6 +244,7 @@ See CHANGELOG.md.
   <file name="src/php/guard.h" role="src"/>
   <file name="src/php/holder.c" role="src"/>
   <file name="src/php/holder.h" role="src"/>
+  <file name="src/php/internal.c" role="src"/>
   <file name="src/php/interrupt.c" role="src"/>
   <file name="src/php/interrupt.h" role="src"/>
   <file name="src/php/lock_methods.c" role="src"/>
@@ -654,7 +657,6 @@ See CHANGELOG.md.
   <file name="tool/Commands/Run.php" role="data"/>
   <file name="tool/Commands/Top.php" role="data"/>
   <file name="tool/Commands/Watch.php" role="data"/>
-  <file name="tool/Connection.php" role="data"/>
   <file name="tool/Context.php" role="data"/>
   <file name="tool/Doctor/AdminCheck.php" role="data"/>
   <file name="tool/Doctor/Check.php" role="data"/>
@@ -678,7 +680,6 @@ See CHANGELOG.md.
   <file name="tool/Doctor/ServerCheck.php" role="data"/>
   <file name="tool/Doctor/Severity.php" role="data"/>
   <file name="tool/Doctor/TimeoutCheck.php" role="data"/>
-  <file name="tool/Dsn.php" role="data"/>
   <file name="tool/ExitCode.php" role="data"/>
   <file name="tool/Help.php" role="data"/>
   <file name="tool/Interrupted.php" role="data"/>
@@ -688,6 +689,7 @@ See CHANGELOG.md.
   <file name="tool/Masters.php" role="data"/>
   <file name="tool/NoAnswer.php" role="data"/>
   <file name="tool/Node.php" role="data"/>
+  <file name="tool/OldExtension.php" role="data"/>
   <file name="tool/Option.php" role="data"/>
   <file name="tool/Output.php" role="data"/>
   <file name="tool/QuorumNode.php" role="data"/>

@@ -90,6 +90,9 @@ final class Application
 				return ExitCode::OK;
 			}
 			$json = $arguments->has('json') && !$command->runsAnother();
+			if (!class_exists(\RedisLock\Internal::class) && !in_array($command->name(), ['run', 'bench'], true)) {
+				return OldExtension::delegate([$command->name(), ...$line]);
+			}
 			$context = new Context($arguments);
 			return $command->run($arguments, $context);
 		} catch (Interrupted $interrupted) {

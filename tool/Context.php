@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Tool;
 
 use RedisLock\Client;
+use RedisLock\Internal;
 
 /** Where the locks are, and how to speak to the user: from the options, the environment and php.ini. */
 final class Context
@@ -11,10 +12,11 @@ final class Context
 	public readonly Output $out;
 	public readonly string $prefix;
 	public readonly Keys $keys;
-	/** @var list<string> */
-	private array $servers;
+	private string $servers;
+	/** @var non-empty-list<array<string, mixed>> */
+	private array $parsed;
 	private Masters $masters;
-	private bool $hasAdmins = false;
+	private ?Masters $lockMasters = null;
 
 	/** What to say when nothing is found, though the folder has an application that knows where its locks are; else "". */
 	public readonly string $hint;
@@ -38,14 +40,10 @@ final class Context
 		$this->hint = $console === null ? '' : "\nFor the locks of the application in this folder: $console redislock ls";
 	}
 
-	/** @return list<string> the DSNs, checked by the extension */
+	/** @return non-empty-list<array<string, mixed>> the parsed DSNs */
 	public function servers(): array
 	{
-		if (!isset($this->servers)) {
-			$servers = $this->read('servers', 'REDISLOCK_SERVERS') ?? self::split((string) ini_get('redislock.servers'));
-			$this->servers = self::checked($servers);
-		}
-		return $this->servers;
+		return $this->parsed ??= Internal::servers($this->client());
 	}
 
 	public function isQuorum(): bool
@@ -56,27 +54,18 @@ final class Context
 	/** The longest time that a command may take on any of the servers, in seconds; at most $most. A call takes twice that. */
 	public function timeout(float $most): float
 	{
-		$usual = (float) ini_get('redislock.timeout');
-		return min($most, max(array_map(fn (string $dsn): float => Dsn::parse($dsn)->seconds('timeout', $usual), $this->servers())));
+		return class_exists(Internal::class) ? Internal::limitTimeout($this->client(), $most) : OldExtension::timeout($this->dsns(), $most);
 	}
 
 	/** @param float|null $timeout the longest time for one command, whatever the DSNs say; null: as they and php.ini say */
 	public function client(?float $timeout = null): Client
 	{
-		$servers = $this->servers();
-		if ($timeout !== null) {
-			$servers = array_map(fn (string $dsn): string => self::capped($dsn, $timeout), $servers);
-			$timeout = min($timeout, (float) ini_get('redislock.timeout'));
+		if ($timeout !== null && !class_exists(Internal::class)) {
+			return OldExtension::client($this->dsns(), $this->prefix, $timeout);
 		}
-		return new Client(count($servers) === 1 ? $servers[0] : $servers, $this->prefix, timeout: $timeout);
-	}
-
-	/** The DSN with a timeout that is not longer than that. */
-	private static function capped(#[\SensitiveParameter] string $dsn, float $timeout): string
-	{
-		return Dsn::parse($dsn)->seconds('timeout', 0) > $timeout
-			? preg_replace('/([?&]timeout=)[^&]*/', '${1}' . sprintf('%.3F', $timeout), $dsn)
-			: $dsn;
+		$client = new Client($this->dsns(), $this->prefix);
+		$timeout === null || Internal::limitTimeout($client, $timeout);
+		return $client;
 	}
 
 	/** The servers, with the login of --admin-servers if that is given: it may look at more than that of the locks. */
@@ -84,12 +73,11 @@ final class Context
 	{
 		if (!isset($this->masters)) {
 			$admins = $this->read('admin-servers', 'REDISLOCK_ADMIN_SERVERS');
-			$this->hasAdmins = $admins !== null;
-			$admins = $admins === null ? $this->servers() : self::checked($admins);
-			if (count($admins) !== count($this->servers())) {
+			$this->masters = new Masters($admins === null ? $this->client() : new Client($admins));
+			$this->lockMasters = $admins === null ? null : new Masters($this->client());
+			if (count($this->masters->given) !== count($this->servers())) {
 				throw new UsageError('--admin-servers must be as many as --servers, in the same order');
 			}
-			$this->masters = new Masters(array_map($this->node(...), $admins));
 		}
 		return $this->masters;
 	}
@@ -98,13 +86,7 @@ final class Context
 	public function lockMasters(): ?Masters
 	{
 		$this->masters();
-		return $this->hasAdmins ? new Masters(array_map($this->node(...), $this->servers())) : null;
-	}
-
-	/** The same servers with the login of the locks. @param list<Node> $nodes of masters() @return list<Node> */
-	public function asLocks(array $nodes): array
-	{
-		return $this->masters()->as($nodes, array_map($this->node(...), $this->servers()));
+		return $this->lockMasters;
 	}
 
 	public function reader(): LockReader
@@ -112,18 +94,12 @@ final class Context
 		return new LockReader($this->masters(), $this->keys);
 	}
 
-	private function node(#[\SensitiveParameter] string $dsn): Node
+	private function dsns(): string
 	{
-		$parsed = Dsn::parse($dsn);
-		return new Node(
-			$parsed,
-			$parsed->seconds('connect_timeout', (float) ini_get('redislock.connect_timeout')),
-			$parsed->seconds('timeout', (float) ini_get('redislock.timeout')),
-		);
+		return $this->servers ??= $this->read('servers', 'REDISLOCK_SERVERS') ?? self::joined((string) ini_get('redislock.servers'));
 	}
 
-	/** @return list<string>|null */
-	private function read(string $option, string $variable): ?array
+	private function read(string $option, string $variable): ?string
 	{
 		$file = $this->arguments->value("$option-file");
 		$given = $this->arguments->value($option);
@@ -131,8 +107,8 @@ final class Context
 			throw new UsageError("--$option and --$option-file cannot go together");
 		}
 		if ($file !== null) {
-			$given = preg_replace('/^\s*#.*$/m', '', self::contents("--$option-file", $file));
-		} elseif ($given !== null && preg_match('~://[^/?,]*:[^/?,]*@|[?&]sentinel_password=~', $given)) {
+			$given = preg_replace('/^(\xEF\xBB\xBF)?\h*+#.*+/m', '', self::contents("--$option-file", $file));
+		} elseif ($given !== null && preg_match('~(^|,|://)[^/?,]*@|[?&][^=&]*(pass|auth)[^=&]*=~i', $given)) {
 			$this->out->note(
 				"a password on the command line can be seen in the list of processes: use $variable or --$option-file",
 			);
@@ -140,7 +116,7 @@ final class Context
 			@cli_set_process_title('redislock');
 		}
 		$given ??= self::environment($variable);
-		return $given === null ? null : self::split($given);
+		return $given === null ? null : self::joined($given);
 	}
 
 	private static function contents(string $option, string $file): string
@@ -159,20 +135,10 @@ final class Context
 		return $problem === null ? $text : throw new UsageError("$option: cannot read " . Text::printable($file) . ": $problem");
 	}
 
-	/** @return list<string> */
-	private static function split(#[\SensitiveParameter] string $text): array
+	/** The tool also accepts one DSN a line. Everything else is left to the extension. */
+	private static function joined(#[\SensitiveParameter] string $text): string
 	{
-		// Not at a space: the path of a socket may hold one.
-		return preg_split('/\s*[,\r\n]\s*/', trim($text), -1, PREG_SPLIT_NO_EMPTY);
-	}
-
-	/** @param list<string> $servers @return list<string> */
-	private static function checked(#[\SensitiveParameter] array $servers): array
-	{
-		$servers !== [] || throw new UsageError('no server is given');
-		// Its messages say what is wrong and never hold a password.
-		new Client(implode(',', $servers), 'check:');
-		return $servers;
+		return trim(preg_replace('/\s*[,\r\n][\s,]*+(?![\'"]$)/', ',', trim($text)), ',') ?: throw new UsageError('no server is given');
 	}
 
 	private static function environment(string $name): ?string

@@ -17,32 +17,10 @@ final class Keys
 		return $this->prefix . $name;
 	}
 
-	/** @param string $kind fence, wait, wake, attach or holders */
+	/** @param string $kind such as fence, wait, wake or holders */
 	public function beside(string $name, string $kind): string
 	{
-		$lock = $this->lock($name);
-		$tag = self::tag($lock);
-		return $tag === null ? '{' . $lock . self::MARK . $kind : '{' . $tag . self::MARK . "$kind:$lock";
-	}
-
-	/** Where a cluster has a key: its CRC16 as XMODEM has it, of the hash tag if there is one. */
-	public static function slot(string $key): int
-	{
-		$crc = 0;
-		foreach (unpack('C*', self::tag($key) ?? $key) as $byte) {
-			$x = ($crc >> 8) ^ $byte;
-			$x ^= $x >> 4;
-			$crc = (($crc << 8) ^ ($x << 12) ^ ($x << 5) ^ $x) & 0xffff;
-		}
-		return $crc % 16384;
-	}
-
-	/** What decides about the slot, if that is not the whole key. */
-	private static function tag(string $key): ?string
-	{
-		$open = strpos($key, '{');
-		$close = $open === false ? false : strpos($key, '}', $open + 1);
-		return $close !== false && $close > $open + 1 ? substr($key, $open + 1, $close - $open - 1) : null;
+		return \RedisLock\Internal::keys($this->prefix, $name)[$kind];
 	}
 
 	/** Where a node of a quorum remembers whether it is in service. */

@@ -3,6 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool;
 
+use RedisLock\Client;
+use RedisLock\Internal;
+
 /**
  * The servers that have the locks: the one of the DSN, the nodes of a quorum, the masters of a cluster, or the master that
  * the sentinels name. Masters change, so a cluster and sentinels are asked again every second.
@@ -13,17 +16,19 @@ final class Masters
 
 	/** @var list<Node>|null null: not asked yet */
 	private ?array $nodes = null;
-	/** @var list<array{int, int, Node, list<Node>}> first slot, last slot, master, its replicas; empty: this is no cluster */
-	private array $slots = [];
-	/** @var array<string, Node> every server that was ever named, by address, because its connection stays open */
+	/** @var array<string, list<string>> addresses, master => its replicas; empty: neither a cluster nor Sentinel */
+	private array $discovered = [];
+	/** @var array<string, Node> by address */
 	private array $known = [];
-	/** The node that answered last. It is asked first, because a dead one costs a timeout. */
-	private ?Node $guide = null;
 	private int $askAgain = PHP_INT_MAX;
+	/** @var non-empty-list<Node> as the DSNs name them: several are a quorum */
+	public readonly array $given;
 
-	/** @param non-empty-list<Node> $given as the DSNs name them: several are a quorum */
-	public function __construct(public readonly array $given)
+	public function __construct(private readonly Client $client)
 	{
+		$secrets = ['password' => null, 'sentinel_password' => null];
+		$node = fn (array $dsn): Node => $this->known[$dsn['address']] = new Node($client, $secrets + $dsn, $dsn['address']);
+		$this->given = array_map($node, Internal::servers($client));
 	}
 
 	/** @return list<Node> @throws NoAnswer|RespError if nobody says which they are */
@@ -40,20 +45,11 @@ final class Masters
 		return $this->nodes;
 	}
 
-	/**
-	 * The same servers with another login.
-	 *
-	 * @param list<Node> $nodes of these masters
-	 * @param non-empty-list<Node> $others as the DSNs with that login name them
-	 * @return list<Node>
-	 */
-	public function as(array $nodes, array $others): array
+	/** The same server with the login of the others. */
+	public function as(Node $node, self $others): Node
 	{
-		$as = function (Node $node) use ($others): Node {
-			$i = array_search($node, $this->given, true);
-			return $i === false ? $others[0]->with($others[0]->dsn->at($node->dsn->host, $node->dsn->port)) : $others[$i];
-		};
-		return array_map($as, $nodes);
+		$i = array_search($node, $this->given, true);
+		return $i === false || $this->discovered !== [] ? $others->at($node->address()) : $others->given[$i];
 	}
 
 	/** Call it when a master failed: the next look asks again who the masters are. */
@@ -65,18 +61,18 @@ final class Masters
 	/** Known after nodes(). */
 	public function isCluster(): bool
 	{
-		return $this->slots !== [];
+		return $this->discovered !== [] && !$this->hasSentinels();
 	}
 
 	public function hasSentinels(): bool
 	{
-		return isset($this->given[0]->dsn->options['sentinel']);
+		return isset($this->given[0]->dsn['sentinel']);
 	}
 
 	/** @param string $address one of those in named() */
 	public function sentinel(string $address): Node
 	{
-		return $this->known[$address];
+		return new Node($this->client, $this->given[0]->dsn, $address, true);
 	}
 
 	/** How many nodes must say the same of a lock before it counts. */
@@ -99,11 +95,10 @@ final class Masters
 		}
 		$shares = [];
 		foreach ($keys as $i => $key) {
-			$node = $this->owner($key);
-			if ($node !== null) {
-				$shares[$node->address()][0] = $node;
-				$shares[$node->address()][1][] = $i;
-			}
+			// Any node redirects a key whose master is unknown.
+			$node = $this->owner($key) ?? $nodes[0];
+			$shares[$node->address()][0] = $node;
+			$shares[$node->address()][1][] = $i;
 		}
 		return array_values($shares);
 	}
@@ -111,13 +106,8 @@ final class Masters
 	/** The master of a cluster that has this key. Null: its slot has none. */
 	public function owner(string $key): ?Node
 	{
-		$slot = Keys::slot($key);
-		foreach ($this->slots as [$first, $last, $master]) {
-			if ($first <= $slot && $slot <= $last) {
-				return $master;
-			}
-		}
-		return null;
+		$address = Internal::owner($this->client, $key);
+		return $address === null ? null : $this->at($address);
 	}
 
 	/**
@@ -130,7 +120,13 @@ final class Masters
 	{
 		$answers = $node->pipeline($commands);
 		foreach ($answers as $i => $answer) {
-			for ($hops = 0; $hops < 5 && ($next = $this->redirected($node, $answer)) !== null; $hops++) {
+			for ($hops = 0, $next = $node; $hops < 5 && $answer instanceof RespError; $hops++) {
+				$address = Internal::redirect($this->client, $next->address(), $answer->getMessage());
+				if ($address === null) {
+					break;
+				}
+				$this->doubt();
+				$next = $this->at($address);
 				// ASKING is for a slot that is still moving, and harmless after that.
 				$answer = $next->pipeline([['ASKING'], $commands[$i]])[1];
 			}
@@ -142,24 +138,19 @@ final class Masters
 	/** The servers that may take the place of this master, as clients would reach them. @return list<Node> @throws NoAnswer|RespError */
 	public function replicas(Node $master): array
 	{
-		foreach ($this->slots as [, , $owner, $replicas]) {
-			if ($owner === $master) {
-				return $replicas;
-			}
-		}
-		$at = fn (array $replica): Node => $master->with($master->dsn->at($replica['ip'], (int) $replica['port']));
-		return $this->isCluster() ? [] : array_map($at, $master->replicas());
+		$address = fn (array $replica): string => (str_contains($replica['ip'], ':') ? "[$replica[ip]]" : $replica['ip']) . ":$replica[port]";
+		$addresses = $this->isCluster() ? $this->discovered[$master->address()] ?? [] : array_map($address, $master->replicas());
+		return array_map($this->at(...), $addresses);
 	}
 
 	/** What each sentinel answers: the address of the master, or why it does not. @return array<string, string|\Exception> */
 	public function named(): array
 	{
 		$named = [];
-		$name = $this->given[0]->dsn->options['sentinel'];
-		foreach ($this->given[0]->dsn->sentinels() as $dsn) {
-			$address = $dsn->address();
+		$name = $this->given[0]->dsn['sentinel'];
+		foreach ($this->given[0]->dsn['seeds'] as $address) {
 			try {
-				$answer = $this->known($dsn)->must('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', $name);
+				$answer = $this->sentinel($address)->must('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', $name);
 				$named[$address] = is_array($answer) ? "$answer[0] $answer[1]" : new NoAnswer("$address knows no master \"$name\"");
 			} catch (NoAnswer | RespError $problem) {
 				$isData = $problem instanceof RespError && $problem->isUnknownCommand();
@@ -171,110 +162,41 @@ final class Masters
 
 	private function find(): void
 	{
-		$first = $this->given[0];
-		if (count($this->given) > 1) {
-			$this->refuseCluster();
-			$this->nodes = $this->given;
-		} elseif ($this->hasSentinels()) {
-			$this->nodes = [$this->known($first->dsn->at(...$this->elected()))];
-			$this->askAgain = hrtime(true) + self::ASK_AGAIN;
-		} elseif (($this->slots = $this->askForSlots()) === []) {
-			$this->nodes = [$first];
-		} else {
-			$masters = array_column($this->slots, 2);
-			$this->nodes = array_values(array_combine(array_map(fn (Node $node): string => $node->address(), $masters), $masters));
-			$this->askAgain = hrtime(true) + self::ASK_AGAIN;
+		// No lock of a cluster is on a majority of its nodes, so as a quorum it would seem to have none.
+		if (count($this->given) > 1 && ($member = $this->clusterMember()) !== null) {
+			throw new NoAnswer("$member belongs to a cluster, and several DSNs mean a quorum: give one DSN, and the other nodes with &seed=host:port");
 		}
+		try {
+			$this->discovered = Internal::masters($this->client);
+		} catch (\RedisLock\FailureException $failure) {
+			if ($this->hasSentinels()) {
+				throw new NoAnswer($failure->getMessage());
+			}
+			// Without the slot table, one master would look like the whole cluster. Other failures show at the next command.
+			$refusal = RespError::from($failure);
+			if ($refusal?->word === 'NOPERM' && $this->clusterMember() !== null) {
+				throw $refusal;
+			}
+		}
+		$this->nodes = array_map($this->at(...), array_keys($this->discovered)) ?: $this->given;
+		$this->askAgain = $this->discovered === [] ? PHP_INT_MAX : hrtime(true) + self::ASK_AGAIN;
 	}
 
-	/** No lock of a cluster is on a majority of its nodes, so as a quorum it would seem to have none. */
-	private function refuseCluster(): void
+	/** The address of the first given server that answers, if it is in a cluster. */
+	private function clusterMember(): ?string
 	{
 		foreach ($this->given as $node) {
 			try {
-				$enabled = $node->info('cluster')['cluster_enabled'] ?? '0';
+				return ($node->info('cluster')['cluster_enabled'] ?? '0') === '0' ? null : $node->address();
 			} catch (NoAnswer | RespError) {
 				continue;
 			}
-			$enabled === '0' || throw new NoAnswer(
-				$node->address() . ' belongs to a cluster, and several DSNs mean a quorum: give one DSN, and the other nodes with &seed=host:port',
-			);
-			return;
 		}
+		return null;
 	}
 
-	/** The master that most sentinels name. @return array{string, int} host and port */
-	private function elected(): array
+	private function at(string $address): Node
 	{
-		$named = $this->named();
-		$votes = array_count_values(array_filter($named, is_string(...)));
-		if ($votes === []) {
-			$problems = array_map(fn (\Exception $problem): string => $problem->getMessage(), $named);
-			throw new NoAnswer('no sentinel says where the master is: ' . implode('; ', $problems));
-		}
-		arsort($votes);
-		[$host, $port] = explode(' ', array_key_first($votes));
-		return [$host, (int) $port];
-	}
-
-	/** @return list<array{int, int, Node, list<Node>}> empty: this is no cluster, or nobody answers */
-	private function askForSlots(): array
-	{
-		$seeds = array_map($this->known(...), $this->given[0]->dsn->seeds());
-		foreach ([...($this->guide === null ? [] : [$this->guide]), ...$seeds, ...$this->nodes ?? []] as $node) {
-			try {
-				[$answer, $info] = $node->pipeline([['CLUSTER', 'SLOTS'], ['INFO', 'server']]);
-			} catch (NoAnswer | RespError) {
-				// The first look at a lock fails for the same reason, and says it.
-				continue;
-			}
-			$this->guide = $node;
-			if ($answer instanceof RespError && $answer->isAboutRights() && is_string($info) && str_contains($info, '_mode:cluster')) {
-				// Without the table, one master would look like the whole cluster.
-				throw $answer;
-			}
-			$range = function (array $range) use ($node): array {
-				$servers = array_map(fn (array $server): Node => $this->server($node, $server), array_slice($range, 2));
-				return [$range[0], $range[1], $servers[0], array_slice($servers, 1)];
-			};
-			return is_array($answer) ? array_map($range, $answer) : [];
-		}
-		return $this->slots;
-	}
-
-	/** @param list<mixed> $server host, port, id, and names and values of more */
-	private function server(Node $guide, array $server): Node
-	{
-		if ($server[0] === '?') {
-			// Host names are preferred there, and this one has none.
-			$more = array_column(array_chunk($server[3] ?? [], 2), 1, 0);
-			$server[0] = $more['ip'] ?? '';
-		}
-		return $this->at($guide, (string) $server[0], $server[1]);
-	}
-
-	private function redirected(Node $node, mixed $answer): ?Node
-	{
-		if (!$answer instanceof RespError || !preg_match('/^(?:MOVED|ASK) \d+ \??(.*):(\d+)$/', $answer->getMessage(), $found)) {
-			return null;
-		}
-		$this->doubt();
-		return $this->at($node, $found[1], (int) $found[2]);
-	}
-
-	/** @param string $host as a server names it: empty means its own */
-	private function at(Node $node, string $host, int $port): Node
-	{
-		if ($port === 0) {
-			// It listens on its socket file only.
-			return $node;
-		}
-		$own = $node->dsn->scheme === 'unix' ? '127.0.0.1' : $node->dsn->host;
-		return $this->known($this->given[0]->dsn->at($host === '' ? $own : $host, $port));
-	}
-
-	private function known(Dsn $dsn): Node
-	{
-		return $this->known[$dsn->address()] ??= $dsn === $this->given[0]->dsn ? $this->given[0] : $this->given[0]->with($dsn);
+		return $this->known[$address] ??= new Node($this->client, $this->given[0]->dsn, $address);
 	}
 }

@@ -3,30 +3,27 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool;
 
-/** One server, for looking at. Connects when it is first asked, and anew after a failure. */
+use RedisLock\Client;
+use RedisLock\Internal;
+
+/** One server, reached through the extension with the login of a client. */
 final class Node
 {
-	private ?Connection $connection = null;
 	/** @var array<string, array<string, string>> what INFO answered, by section */
 	private array $info = [];
 
+	/** @param array<string, mixed> $dsn the parsed DSN that leads here, see Internal::servers() */
 	public function __construct(
-		public readonly Dsn $dsn,
-		private readonly float $connectTimeout,
-		private readonly float $timeout,
-	)
-	{
-	}
-
-	/** Another server that is asked in the same way. */
-	public function with(Dsn $dsn): self
-	{
-		return new self($dsn, $this->connectTimeout, $this->timeout);
+		private readonly Client $client,
+		public readonly array $dsn,
+		private readonly string $address,
+		private readonly bool $isSentinel = false,
+	) {
 	}
 
 	public function address(): string
 	{
-		return $this->dsn->address();
+		return $this->address;
 	}
 
 	/** @throws NoAnswer|RespError also if the answer is an error */
@@ -39,20 +36,18 @@ final class Node
 	/** The answer, which may be a RespError. @throws NoAnswer|RespError a RespError is thrown if the log-in is refused */
 	public function ask(string ...$words): mixed
 	{
-		return $this->using(fn (Connection $connection): mixed => $connection->ask(...$words));
+		return $this->pipeline([$words])[0];
 	}
 
-	public function askBlocking(float $extra, string ...$words): mixed
+	/** @param list<list<string>> $commands @param float $blocksFor seconds beyond the timeout @return list<mixed> */
+	public function pipeline(array $commands, float $blocksFor = 0.0): array
 	{
-		return $this->using(fn (Connection $connection): mixed => $connection->askBlocking($extra, ...$words));
-	}
-
-	/** @param list<list<string>> $commands @return list<mixed> */
-	public function pipeline(array $commands): array
-	{
-		return $commands === [] ? [] : $this->using(
-			fn (Connection $connection): array => $connection->pipeline($commands),
-		);
+		try {
+			$answers = Internal::send($this->client, $this->address, $this->isSentinel, $commands, $blocksFor);
+		} catch (\RedisLock\FailureException $failure) {
+			throw RespError::from($failure) ?? new NoAnswer($failure->getMessage(), $failure instanceof \RedisLock\UncertainException);
+		}
+		return array_map(fn (mixed $one): mixed => $one instanceof \Exception ? new RespError($one->getMessage()) : $one, $answers);
 	}
 
 	/**
@@ -108,16 +103,5 @@ final class Node
 	{
 		$answer = $this->must('SCAN', $cursor, 'MATCH', $match, 'COUNT', '1000', 'TYPE', 'string');
 		return is_array($answer) && count($answer) === 2 ? $answer : throw new NoAnswer($this->address() . ' answered no keys');
-	}
-
-	private function using(callable $exchange): mixed
-	{
-		$this->connection ??= new Connection($this->dsn, $this->connectTimeout, $this->timeout);
-		try {
-			return $exchange($this->connection);
-		} catch (NoAnswer $problem) {
-			$this->connection = null;
-			throw $problem;
-		}
 	}
 }

@@ -15,6 +15,13 @@ final class RespError extends \RuntimeException
 		$this->word = preg_match('/^[A-Z]+(?= |$)/', $message, $found) ? $found[0] : 'ERR';
 	}
 
+	/** The error reply that an exception of the extension quotes, if any. */
+	public static function from(\RedisLock\FailureException $failure): ?self
+	{
+		$code = $failure->redisCode ?? '';
+		return $code === '' ? null : new self(ltrim(strstr($failure->getMessage(), ": $code") ?: $code, ': '));
+	}
+
 	/** Redis refused for want of a right or a log-in. */
 	public function isAboutRights(): bool
 	{

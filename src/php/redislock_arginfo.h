@@ -1,5 +1,5 @@
 /* This is a generated file, edit the .stub.php file instead.
- * Stub hash: 28b397092a2ebae73d6a9a1df0346226a532dccd */
+ * Stub hash: 394e9f23e3d3935cbdab6528716598255315f77b */
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock___construct, 0, 0, 1)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
@@ -294,6 +294,41 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Client_inspect arginfo_class_RedisLock_MutexFactory_inspect
 
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Internal_servers, 0, 1, IS_ARRAY, 0)
+	ZEND_ARG_OBJ_INFO(0, client, RedisLock\\Client, 0)
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Internal_limitTimeout, 0, 2, IS_DOUBLE, 0)
+	ZEND_ARG_OBJ_INFO(0, client, RedisLock\\Client, 0)
+	ZEND_ARG_TYPE_INFO(0, seconds, IS_DOUBLE, 0)
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Internal_keys, 0, 2, IS_ARRAY, 0)
+	ZEND_ARG_TYPE_INFO(0, prefix, IS_STRING, 0)
+	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
+ZEND_END_ARG_INFO()
+
+#define arginfo_class_RedisLock_Internal_masters arginfo_class_RedisLock_Internal_servers
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Internal_owner, 0, 2, IS_STRING, 1)
+	ZEND_ARG_OBJ_INFO(0, client, RedisLock\\Client, 0)
+	ZEND_ARG_TYPE_INFO(0, key, IS_STRING, 0)
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Internal_redirect, 0, 3, IS_STRING, 1)
+	ZEND_ARG_OBJ_INFO(0, client, RedisLock\\Client, 0)
+	ZEND_ARG_TYPE_INFO(0, address, IS_STRING, 0)
+	ZEND_ARG_TYPE_INFO(0, reply, IS_STRING, 0)
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Internal_send, 0, 5, IS_ARRAY, 0)
+	ZEND_ARG_OBJ_INFO(0, client, RedisLock\\Client, 0)
+	ZEND_ARG_TYPE_INFO(0, address, IS_STRING, 0)
+	ZEND_ARG_TYPE_INFO(0, sentinel, _IS_BOOL, 0)
+	ZEND_ARG_TYPE_INFO(0, commands, IS_ARRAY, 0)
+	ZEND_ARG_TYPE_INFO(0, blocksFor, IS_DOUBLE, 0)
+ZEND_END_ARG_INFO()
+
 ZEND_METHOD(RedisLock, __construct);
 ZEND_METHOD(RedisLock, acquire);
 ZEND_METHOD(RedisLock, attach);
@@ -336,6 +371,13 @@ ZEND_METHOD(RedisLock_Client, renew);
 ZEND_METHOD(RedisLock_Client, initializeQuorum);
 ZEND_METHOD(RedisLock_Client, forceRelease);
 ZEND_METHOD(RedisLock_Client, inspect);
+ZEND_METHOD(RedisLock_Internal, servers);
+ZEND_METHOD(RedisLock_Internal, limitTimeout);
+ZEND_METHOD(RedisLock_Internal, keys);
+ZEND_METHOD(RedisLock_Internal, masters);
+ZEND_METHOD(RedisLock_Internal, owner);
+ZEND_METHOD(RedisLock_Internal, redirect);
+ZEND_METHOD(RedisLock_Internal, send);
 
 static const zend_function_entry class_RedisLock_methods[] = {
 	ZEND_ME(RedisLock, __construct, arginfo_class_RedisLock___construct, ZEND_ACC_PUBLIC)
@@ -468,6 +510,17 @@ static const zend_function_entry class_RedisLock_Client_methods[] = {
 	ZEND_ME(RedisLock_Client, initializeQuorum, arginfo_class_RedisLock_Client_initializeQuorum, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock_Client, forceRelease, arginfo_class_RedisLock_Client_forceRelease, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock_Client, inspect, arginfo_class_RedisLock_Client_inspect, ZEND_ACC_PUBLIC)
+	ZEND_FE_END
+};
+
+static const zend_function_entry class_RedisLock_Internal_methods[] = {
+	ZEND_ME(RedisLock_Internal, servers, arginfo_class_RedisLock_Internal_servers, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
+	ZEND_ME(RedisLock_Internal, limitTimeout, arginfo_class_RedisLock_Internal_limitTimeout, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
+	ZEND_ME(RedisLock_Internal, keys, arginfo_class_RedisLock_Internal_keys, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
+	ZEND_ME(RedisLock_Internal, masters, arginfo_class_RedisLock_Internal_masters, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
+	ZEND_ME(RedisLock_Internal, owner, arginfo_class_RedisLock_Internal_owner, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
+	ZEND_ME(RedisLock_Internal, redirect, arginfo_class_RedisLock_Internal_redirect, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
+	ZEND_ME(RedisLock_Internal, send, arginfo_class_RedisLock_Internal_send, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
 	ZEND_FE_END
 };
 
@@ -770,6 +823,17 @@ static zend_class_entry *register_class_RedisLock_RedisLockError(zend_class_entr
 
 	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "RedisLockError", NULL);
 	class_entry = zend_register_internal_class_ex(&ce, class_entry_Error);
+
+	return class_entry;
+}
+
+static zend_class_entry *register_class_RedisLock_Internal(void)
+{
+	zend_class_entry ce, *class_entry;
+
+	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "Internal", class_RedisLock_Internal_methods);
+	class_entry = zend_register_internal_class_ex(&ce, NULL);
+	class_entry->ce_flags |= ZEND_ACC_FINAL|ZEND_ACC_NO_DYNAMIC_PROPERTIES|ZEND_ACC_NOT_SERIALIZABLE;
 
 	return class_entry;
 }

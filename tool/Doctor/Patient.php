@@ -4,7 +4,6 @@ declare(strict_types=1);
 namespace RedisLock\Tool\Doctor;
 
 use RedisLock\Tool\Context;
-use RedisLock\Tool\Dsn;
 use RedisLock\Tool\Keys;
 use RedisLock\Tool\Masters;
 use RedisLock\Tool\NoAnswer;
@@ -44,7 +43,7 @@ final class Patient
 	{
 		$this->keys = $context->keys;
 		$this->quorum = $context->isQuorum();
-		$this->replicasWanted = (int) (Dsn::parse($context->servers()[0])->options['replicas'] ?? 0);
+		$this->replicasWanted = $context->servers()[0]['replicas'];
 		$this->name = 'redislock-doctor:' . bin2hex(random_bytes(6));
 		$this->lookThrough($context->masters());
 	}
@@ -67,7 +66,7 @@ final class Patient
 	/** The same servers with the login of the locks. @param list<Node> $nodes @return list<Node> */
 	public function asLocks(array $nodes): array
 	{
-		return $this->masters === $this->context->masters() ? $this->context->asLocks($nodes) : $nodes;
+		return array_map(fn (Node $node): Node => $this->masters->as($node, $this->context->lockMasters() ?? $this->masters), $nodes);
 	}
 
 	public function isReplica(Node $node): bool

@@ -85,7 +85,7 @@ final class QuorumCheck implements Check
 				);
 			}
 			$ids[$id] ??= $node->address();
-			$host = $node->dsn->scheme === 'unix' ? 'this machine' : gethostbyname($node->dsn->host);
+			$host = $node->dsn['scheme'] === 'unix' ? 'this machine' : gethostbyname($node->dsn['host']);
 			$hosts[str_starts_with($host, '127.') || $host === '::1' ? 'this machine' : $host][] = $node->address();
 		}
 		foreach ($hosts as $host => $addresses) {

@@ -119,7 +119,7 @@ final class ReachCheck implements Check
 				'database',
 				$address,
 				$what,
-				"the DSN asks for database {$node->dsn->database}. Use one that the server has: on a cluster this is 0, unless Valkey's cluster-databases allows more",
+				"the DSN asks for database {$node->dsn['database']}. Use one that the server has: on a cluster this is 0, unless Valkey's cluster-databases allows more",
 			),
 			default => Finding::problem('refused', $address, $what, 'change what the server complains about; until then nobody gets a lock'),
 		};

@@ -161,7 +161,7 @@ final class Rights
 	private function attempt(float $extra, string ...$words): mixed
 	{
 		try {
-			return $extra > 0 ? $this->node->askBlocking($extra, ...$words) : $this->node->ask(...$words);
+			return $this->node->pipeline([$words], $extra)[0];
 		} catch (NoAnswer $problem) {
 			return $problem->closed ? $problem : throw $problem;
 		}

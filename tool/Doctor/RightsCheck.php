@@ -56,7 +56,7 @@ final class RightsCheck implements Check
 					$node->address(),
 					'plain locks work, but the user lacks rights that shared locks and semaphores need',
 					'if you use them, run this in redis-cli; ' . self::EVERYWHERE
-						. "\nACL SETUSER " . ($node->dsn->user ?? 'default') . ' +' . implode(' +', Rights::PERMITS),
+						. "\nACL SETUSER " . ($node->dsn['user'] ?? 'default') . ' +' . implode(' +', Rights::PERMITS),
 				);
 			}
 			foreach ($missing as $command => $why) {
@@ -98,7 +98,7 @@ final class RightsCheck implements Check
 		$prefix = Keys::literal($patient->keys->prefix);
 		$commands = [
 			...Rights::commands($patient),
-			...($node->dsn->database !== 0 ? ['select'] : []),
+			...($node->dsn['database'] !== 0 ? ['select'] : []),
 		];
 		sort($commands);
 		return self::grant($node, "~$prefix* ~{{$prefix}*}:redislock:* ~{*}:redislock:*:$prefix*" . ($patient->quorum ? " ~{{$prefix}}:redislock:node" : '')
@@ -109,6 +109,6 @@ final class RightsCheck implements Check
 	public static function grant(Node $node, string $rights): string
 	{
 		return 'if a command is renamed or disabled (rename-command), restore it. Otherwise run this in redis-cli; ' . self::EVERYWHERE
-			. "\nACL SETUSER " . ($node->dsn->user ?? 'default') . " $rights";
+			. "\nACL SETUSER " . ($node->dsn['user'] ?? 'default') . " $rights";
 	}
 }

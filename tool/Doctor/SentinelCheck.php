@@ -52,7 +52,7 @@ final class SentinelCheck implements Check
 	private function enough(Patient $patient, string $address, int $inDsn): iterable
 	{
 		$sentinel = $patient->masters->sentinel($address);
-		$name = $sentinel->dsn->options['sentinel'];
+		$name = $sentinel->dsn['sentinel'];
 		try {
 			$able = $sentinel->ask('SENTINEL', 'CKQUORUM', $name);
 			$able instanceof RespError && $able->word !== 'NOQUORUM' && throw $able;

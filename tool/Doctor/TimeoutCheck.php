@@ -14,14 +14,8 @@ final class TimeoutCheck implements Check
 	public function findings(Patient $patient): iterable
 	{
 		foreach ($patient->nodes as $node) {
-			$times = [
-				'timeout' => $node->dsn->seconds('timeout', (float) ini_get('redislock.timeout')),
-				'connect_timeout' => $node->dsn->seconds(
-					'connect_timeout',
-					(float) ini_get('redislock.connect_timeout'),
-				),
-			];
-			foreach ($times as $name => $seconds) {
+			foreach (['timeout', 'connect_timeout'] as $name) {
+				$seconds = $node->dsn[$name];
 				$remedy = "set redislock.$name, or ?$name= in the DSN, to less than a sixth of the shortest lease, or use longer leases; give --ttl if yours is not {$patient->ttl} s";
 				if ($seconds >= $patient->ttl) {
 					yield Finding::problem(

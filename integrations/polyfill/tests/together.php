@@ -44,7 +44,7 @@ $interface = <<<'PHP'
 	}
 	tell([extension_loaded('redislock'), class_exists(Redis::class), $described]);
 	PHP;
-$classes = (new ReflectionExtension('redislock'))->getClassNames();
+$classes = array_values(array_diff((new ReflectionExtension('redislock'))->getClassNames(), ['RedisLock\Internal']));
 [$loaded, , $expected] = worker('EXTENSION', $interface)->ask($classes);
 same(true, $loaded, 'the extension wins where it is loaded');
 foreach (['PHPREDIS', 'PREDIS'] as $with) {

@@ -64,7 +64,7 @@ static bool await_sentinels(rl_call *call, rl_sentinels *sentinels)
 	return true;
 }
 
-static bool find_master(rl_call *call)
+bool rl_call_find_master(rl_call *call)
 {
 	const int64_t moment = rl_call_now(call);
 	const int64_t soon = moment + rl_sentinels_patience(call->client->masters);
@@ -201,7 +201,7 @@ rl_connection *rl_call_take(rl_call *call, int64_t until, rl_exchange *exchange)
 	int64_t moment, end;
 	rl_waited how;
 
-	if (rl_masters_can_change(call->client->masters) && !rl_call_route(call) && !find_master(call)) {
+	if (rl_masters_can_change(call->client->masters) && !rl_call_route(call) && !rl_call_find_master(call)) {
 		exchange->outcome = call->stopped ? RL_STOPPED : RL_UNSENT;
 		return NULL;
 	}

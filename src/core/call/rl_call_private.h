@@ -45,6 +45,9 @@ rl_waited rl_call_wait_for(rl_call *call, rl_connection *connection, const rl_re
 rl_waited rl_call_wait_for_master(rl_call *call, rl_connection *connection, const rl_reply **reply, int64_t moment,
 	int64_t until);
 
+/* Asks the sentinels, and sets call->server. False: see call->error. */
+bool rl_call_find_master(rl_call *call);
+
 /* Whether call->error may come from an unrelated server that has the address of a former master. */
 bool rl_call_is_denied(const rl_call *call);
 

@@ -13,6 +13,7 @@ typedef struct rl_server {
 	int64_t failed_at;        /* 0: never, or it has sent a table since */
 	unsigned turn;            /* rl_masters.turn when it was chosen last */
 	int redirected_slot;      /* the last one that it redirected, counted from 1 */
+	int replica_of;           /* in the last slot table: the place of its master, counted from 1; 0: none */
 	bool in_dsn;              /* the DSN names it */
 	bool listed;              /* in the last answer to CLUSTER SLOTS, or named since */
 } rl_server;

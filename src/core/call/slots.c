@@ -169,6 +169,7 @@ static void read_table(rl_masters *masters, rl_slice rest, const rl_endpoint *an
 				: rl_masters_place(masters, host_of(&node, answered), node.port);
 			if (place >= 0) {
 				memcpy(masters->servers[place].id, node.id, sizeof(node.id));
+				masters->servers[place].replica_of = i == 0 ? 0 : masters->owners[first];
 			}
 			for (int slot = first; i == 0 && slot <= last; slot++) {
 				masters->owners[slot] = (uint16_t) (place + 1);

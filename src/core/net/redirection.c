@@ -6,7 +6,7 @@
 bool rl_redirection_read(rl_slice reply, rl_redirection *redirection)
 {
 	char text[300];
-	char *address, *colon;
+	char *address;
 
 	redirection->asks = rl_slice_begins_with(reply, "ASK ");
 	if ((!redirection->asks && !rl_slice_begins_with(reply, "MOVED ")) || reply.length >= sizeof(text)) {
@@ -15,19 +15,20 @@ bool rl_redirection_read(rl_slice reply, rl_redirection *redirection)
 	memcpy(text, reply.data, reply.length);
 	text[reply.length] = '\0';
 	redirection->slot = (int) strtol(strchr(text, ' ') + 1, &address, 10);
-	/* The last colon: an IPv6 address comes without brackets. */
-	colon = strrchr(text, ':');
-	if (*address != ' ' || colon == NULL || colon < address || redirection->slot < 0) {
+	return *address == ' ' && redirection->slot >= 0 && rl_redirection_read_address(address + 1, redirection);
+}
+
+bool rl_redirection_read_address(const char *address, rl_redirection *redirection)
+{
+	/* The last colon: an IPv6 address comes without brackets, except from some proxies. */
+	const char *colon = strrchr(address, ':');
+	const int bracket = colon != NULL && address[0] == '[' && colon[-1] == ']';
+
+	if (colon == NULL) {
 		return false;
 	}
-	*colon = '\0';
 	redirection->port = atoi(colon + 1);
-	/* Some proxies add them. */
-	if (address[1] == '[' && colon[-1] == ']') {
-		colon[-1] = '\0';
-		address++;
-	}
-	snprintf(redirection->host, sizeof(redirection->host), "%s", address + 1);
+	snprintf(redirection->host, sizeof(redirection->host), "%.*s", (int) (colon - address) - 2 * bracket, address + bracket);
 	return redirection->port > 0 && redirection->port <= 65535;
 }
 

@@ -14,6 +14,9 @@ typedef struct rl_redirection {
 /* Reads an error reply. False: it is no redirection. */
 bool rl_redirection_read(rl_slice reply, rl_redirection *redirection);
 
+/* Reads only "host:port". */
+bool rl_redirection_read_address(const char *address, rl_redirection *redirection);
+
 /* The endpoint that it names. answered: who sent it. NULL: no memory. */
 rl_endpoint *rl_redirection_endpoint(const rl_redirection *redirection, const rl_endpoint *answered);
 

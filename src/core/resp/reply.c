@@ -243,6 +243,71 @@ static redisReplyObjectFunctions functions = {
 #endif
 };
 
+enum { ANY_MAX_DEPTH = 7, ANY_MAX_BYTES = 64 * 1024 * 1024 };
+
+/* A reply of any shape is stored in its text buffer: each rl_value, followed by its bytes. */
+static void *append_any(const redisReadTask *task, rl_value value, const char *data)
+{
+	rl_reply *reply = task->privdata;
+	rl_buffer *text = &reply->text;
+	int depth = 0;
+
+	for (; task->parent != NULL; task = task->parent) {
+		depth++;
+	}
+	if (depth == 0) {
+		reply->root.type = value.type;
+		text->length = 0;
+	}
+	value.offset = text->length + sizeof(value);
+	return depth <= ANY_MAX_DEPTH && value.offset <= ANY_MAX_BYTES && rl_buffer_append(text, (char *) &value, sizeof(value))
+		&& rl_buffer_append(text, data, value.length) ? text : NULL;
+}
+
+static void *any_string(const redisReadTask *task, char *data, size_t length)
+{
+	const rl_reply_type type = task->type == REDIS_REPLY_ERROR ? RL_REPLY_ERROR : RL_REPLY_STRING;
+
+	return append_any(task, (rl_value) {.type = type, .length = length}, data);
+}
+
+static void *any_array(const redisReadTask *task, element_count elements)
+{
+	return elements > ANY_MAX_BYTES ? NULL : append_any(task, (rl_value) {.type = RL_REPLY_ARRAY, .integer = (int64_t) elements}, "");
+}
+
+static void *any_integer(const redisReadTask *task, long long integer)
+{
+	return append_any(task, (rl_value) {.type = RL_REPLY_INTEGER, .integer = integer}, "");
+}
+
+static void *any_nil(const redisReadTask *task)
+{
+	return append_any(task, (rl_value) {.type = RL_REPLY_NIL}, "");
+}
+
+static redisReplyObjectFunctions any_functions = {
+	.createString = any_string, .createArray = any_array, .createInteger = any_integer, .createNil = any_nil,
+	.freeObject = free_object,
+#if HIREDIS_MAJOR >= 1
+	.createDouble = create_double, .createBool = create_bool,
+#endif
+};
+
+void rl_reply_reader_allow_any(rl_reply_reader *reader, bool allow)
+{
+	reader->parser->fn = allow ? &any_functions : &functions;
+}
+
+rl_value rl_reply_next_value(const rl_reply *reply, size_t *position)
+{
+	rl_value value;
+
+	memcpy(&value, reply->text.data + *position, sizeof(value));
+	*position = value.offset + value.length;
+	return value;
+}
+
 rl_reply_reader *rl_reply_reader_new(void)
 {
 	rl_reply_reader *reader = calloc(1, sizeof(*reader));
@@ -285,7 +350,8 @@ static bool table_has_room(const rl_reply_reader *reader, size_t length)
 bool rl_reply_reader_feed(rl_reply_reader *reader, const char *data, size_t length)
 {
 	reader->fed_since_reply += length;
-	if (reader->fed_since_reply > RL_REPLY_MAX_BYTES && !table_has_room(reader, length)) {
+	if (reader->fed_since_reply > RL_REPLY_MAX_BYTES && !table_has_room(reader, length)
+			&& (reader->parser->fn != &any_functions || reader->fed_since_reply > ANY_MAX_BYTES)) {
 		return false;
 	}
 	return redisReaderFeed(reader->parser, data, length) == REDIS_OK;

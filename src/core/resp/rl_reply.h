@@ -62,6 +62,12 @@ typedef enum rl_reply_result {
 rl_reply_reader *rl_reply_reader_new(void);
 void rl_reply_reader_free(rl_reply_reader *reader);
 
+/* Between two replies: accept any shape, up to 64 MiB. Only rl_reply_next_value() can read such a reply. */
+void rl_reply_reader_allow_any(rl_reply_reader *reader, bool allow);
+
+/* Iterates depth first, from *position = 0. The integer of an array is its number of elements. */
+rl_value rl_reply_next_value(const rl_reply *reply, size_t *position);
+
 /* Gives bytes from the server to the reader. False: no memory or too many bytes without a complete reply. */
 bool rl_reply_reader_feed(rl_reply_reader *reader, const char *data, size_t length);
 

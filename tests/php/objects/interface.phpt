@@ -78,7 +78,7 @@ $classes = (new ReflectionExtension('redislock'))->getClassNames();
 sort($classes);
 same([
 	'RedisLock', 'RedisLock\Client', 'RedisLock\ConnectionException', 'RedisLock\CountingSemaphore', 'RedisLock\FailureException',
-	'RedisLock\GuardedMutex', 'RedisLock\LockProvider', 'RedisLock\LockSet', 'RedisLock\LostException', 'RedisLock\Mutex',
+	'RedisLock\GuardedMutex', 'RedisLock\Internal', 'RedisLock\LockProvider', 'RedisLock\LockSet', 'RedisLock\LostException', 'RedisLock\Mutex',
 	'RedisLock\MutexFactory', 'RedisLock\MutexSet', 'RedisLock\NotAcquiredException', 'RedisLock\QuorumException',
 	'RedisLock\ReadWriteMutex', 'RedisLock\RedisLockError', 'RedisLock\RedisLockException',
 	'RedisLock\Semaphore', 'RedisLock\ServerException', 'RedisLock\UncertainException',

@@ -59,7 +59,7 @@ found(doctor([], ['REDISLOCK_SERVERS' => $good->dsn('app:s3cret', 'db=1')]), 'mi
 // Another login, left over from another application: of another server, of one that is gone, or for other keys.
 $other = RedisServer::start();
 $other->connect()->must('ACL', 'SETUSER', 'oncall', 'on', '>s3cret', '~other:*', '+@all');
-foreach (['another server' => $other->dsn(), 'cannot connect' => $locked->dsn(), 'NOPERM' => $other->dsn('oncall:s3cret')] as $what => $dsn) {
+foreach (['another server' => $other->dsn(), 'No such file' => $locked->dsn(), 'NOPERM' => $other->dsn('oncall:s3cret')] as $what => $dsn) {
 	found($said = doctor([], ['REDISLOCK_ADMIN_SERVERS' => $dsn] + $at($good)), 'admin-servers', 'problem', $what, $what, 'unset REDISLOCK_ADMIN_SERVERS');
 	same(1, count($said['all']), "$what: nothing is said of those servers");
 }

@@ -1,5 +1,5 @@
 --TEST--
-tool/Dsn: understands a DSN as the extension does
+RedisLock\Internal: the parsed DSN, and the cap on its timeout
 --EXTENSIONS--
 redislock
 --SKIPIF--
@@ -8,10 +8,10 @@ redislock
 <?php
 require __DIR__ . '/tool.inc';
 
-use RedisLock\Tool\Dsn;
+use RedisLock\Client;
+use RedisLock\Internal;
 
-require tool_classes() . '/Dsn.php';
-
+$parts = fn (string $dsn, string ...$names) => array_map(fn ($name) => Internal::servers(new Client($dsn, timeout: 7))[0][$name], $names);
 $dsns = [
 	'redis://host' => ['host:6379', null, null, 0],
 	'redis://host:7000/3' => ['host:7000', null, null, 3],
@@ -27,26 +27,17 @@ $dsns = [
 	'redis://host?timeout=0.5&connect_timeout=2' => ['host:6379', null, null, 0],
 ];
 foreach ($dsns as $dsn => $expected) {
-	$parsed = Dsn::parse($dsn);
-	same($expected, [$parsed->address(), $parsed->user, $parsed->password, $parsed->database], $dsn);
-	// What the extension says of itself, with the password hidden.
-	$shown = print_r(new RedisLock\Client($dsn, 'p:'), true);
-	check(str_contains($shown, str_starts_with($dsn, 'unix') ? $expected[0] . '?db=' . $expected[3] : $expected[0] . '/' . $expected[3]), "$dsn: the same as the extension", shown: $shown);
+	same($expected, $parts($dsn, 'address', 'user', 'password', 'database'), $dsn);
 }
-same([0.5, 2.0, 7.0], [($parsed = Dsn::parse('redis://host?timeout=0.5&connect_timeout=2'))->seconds('timeout', 1), $parsed->seconds('connect_timeout', 1), Dsn::parse('redis://host')->seconds('timeout', 7)], 'timeouts');
-check(!str_contains(print_r(Dsn::parse('redis://user:s3cret@host'), true), 's3cret'), 'print_r shows no password');
-$tls = Dsn::parse('rediss://host:1?cafile=%2Fca.pem&cert=c&key=k&peer_name=other');
-same(['ssl://host:1', true, true, 'other', '/ca.pem', 'c', 'k'], [$tls->stream(), ...array_map(fn (string $name) => $tls->context()['ssl'][$name], ['verify_peer', 'verify_peer_name', 'peer_name', 'cafile', 'local_cert', 'local_pk'])], 'TLS');
-same([false, false], [($off = Dsn::parse('rediss://host?verify_peer=0')->context()['ssl'])['verify_peer'], $off['verify_peer_name']], 'verify_peer=0');
-same('host', Dsn::parse('rediss://host')->context()['ssl']['peer_name'], 'the host name is verified');
-
-$places = fn (array $dsns): array => array_map(fn (Dsn $dsn) => "$dsn->user:$dsn->password@{$dsn->address()}/$dsn->database", $dsns);
-same(['u:p@host:6379/0', 'u:p@[::1]:7000/0', 'u:p@other:6379/0'], $places(Dsn::parse('redis://u:p@host?seed=%5B::1%5D:7000&seed=other')->seeds()), 'nodes of a cluster');
-$sentinel = Dsn::parse('rediss://u:p@host/3?sentinel=main&seed=other:1&sentinel_user=s&sentinel_password=q%26');
-same(['s:q&@host:26379/0', 's:q&@other:1/0'], $places($sentinel->sentinels()), 'sentinels');
-same(['u:p@10.0.0.1:6379/3'], $places([$sentinel->at('10.0.0.1', 6379)]), 'the master that they name');
-same(['host', 'db1'], [$sentinel->at('10.0.0.1', 6379)->context()['ssl']['peer_name'], $sentinel->at('db1', 6379)->context()['ssl']['peer_name']], 'the name that a certificate must have');
-check(!str_contains(print_r($sentinel, true), 'q&'), 'print_r shows no password of the sentinels');
+same([0.5, 2.0, 7.0], [...$parts('redis://host?timeout=0.5&connect_timeout=2', 'timeout', 'connect_timeout'), ...$parts('redis://host', 'timeout')], 'timeouts');
+same(["a\0b"], $parts('redis://:a%00b@host', 'password'), 'a binary password');
+same([['host:6379', '[::1]:7000', 'other:6379']], $parts('redis://u:p@host?seed=%5B::1%5D:7000&seed=other', 'seeds'), 'nodes of a cluster');
+$sentinel = 'redis://u:p@host/3?sentinel=main&seed=other:1&sentinel_user=s&sentinel_password=q%26';
+same(['main', ['host:26379', 'other:1'], 's', 'q&'], $parts($sentinel, 'sentinel', 'seeds', 'sentinel_user', 'sentinel_password'), 'sentinels');
+$quorum = new Client('redis://a?timeout=9,redis://b,redis://c');
+same([9.0, 0.25], [Internal::limitTimeout($quorum, 20), Internal::limitTimeout($quorum, 0.25)], 'the cap only shortens');
+same(['a' => 0.25, 'b' => 0.25, 'c' => 0.25], array_column(Internal::servers($quorum), 'timeout', 'host'), 'on every node');
+check(!preg_match('/s3cret|q&/', print_r(tool_node(strtr($sentinel, [':p@' => ':s3cret@'])), true)), 'print_r shows no password');
 done();
 --EXPECT--
-34 checks passed
+19 checks passed

@@ -47,11 +47,11 @@ $watched->settle();
 found(doctor([], ['REDISLOCK_SERVERS' => preg_replace('/&seed=[^&]*/', '', $dsn)]), 'sentinel-seeds', 'warning', 'one of three is in the DSN', '1 of 3');
 $wrong = strtr($dsn, ['sentinel=' . Watched::NAME => 'sentinel=nobody']);
 found($said = doctor([], ['REDISLOCK_SERVERS' => $wrong]), 'sentinel-fails', 'problem', 'a wrong name', '"nobody"');
-same([69, 1], [($ran = tool(['ls'], ['REDISLOCK_SERVERS' => $wrong]))['status'], substr_count($ran['err'], 'no sentinel says')], 'ls with a wrong name');
+same([69, 1], [($ran = tool(['ls'], ['REDISLOCK_SERVERS' => $wrong]))['status'], substr_count($ran['err'], 'watches no master named "nobody"')], 'ls with a wrong name');
 found(doctor([], ['REDISLOCK_SERVERS' => strtr($dsn, ['=who' => '=why'])]), 'sentinel-fails', 'problem', 'a wrong password of the sentinels', 'WRONGPASS');
 $data = ['REDISLOCK_SERVERS' => $watched->master()->tcpDsn(path: '/?sentinel=' . Watched::NAME)];
 found(doctor([], $data), 'sentinel-fails', 'problem', 'the address of the master', 'no sentinel, but a data server', '26379');
-check(str_contains(($ran = tool(['ls'], $data))['err'], 'no sentinel, but a data server'), 'ls says it, too', ran: $ran);
+check(str_contains(($ran = tool(['ls'], $data))['err'], 'this is no Sentinel'), 'ls says it, too', ran: $ran);
 // The others would tell it within half a second.
 array_map(fn (RedisServer $sentinel) => $sentinel->connect()->must('SENTINEL', 'DEBUG', 'publish-period', 3600000), $watched->sentinels);
 $last = $watched->sentinels[2]->connect();

@@ -5,9 +5,6 @@ redislock
 --SKIPIF--
 <?php
 require __DIR__ . '/../tls/skipif.inc';
-if (!extension_loaded('openssl')) {
-	echo 'skip this PHP has no openssl';
-}
 ?>
 --FILE--
 <?php
@@ -15,31 +12,26 @@ require __DIR__ . '/tool.inc';
 require __DIR__ . '/../tls/tls.inc';
 require __DIR__ . '/../include/cluster.inc';
 
-use RedisLock\Tool\Connection;
-use RedisLock\Tool\Dsn;
 use RedisLock\Tool\NoAnswer;
 
-foreach (['Dsn', 'Connection', 'NoAnswer', 'RespError'] as $class) {
-	require tool_classes() . "/$class.php";
-}
 $ca = new Authority();
 $stranger = new Authority('a stranger');
 $client = $ca->issue('DNS:client');
 $server = tls_server($ca->issue('DNS:localhost'), $ca, ['tls-auth-clients' => 'yes', 'requirepass' => 'p@ss']);
 $dsn = fn (string $host, array $options): string => "rediss://:p%40ss@$host:$server->port/1?" . http_build_query($options, '', '&', PHP_QUERY_RFC3986);
-$ask = fn (string $host, array $options): mixed => (new Connection(Dsn::parse($dsn($host, $options)), 10.0, 10.0))->ask('PING');
+$ask = fn (string $host, array $options): mixed => tool_node($dsn($host, $options))->ask('PING');
 $refused = function (string $host, array $options, string $what, string ...$words) use ($ask): void {
 	throws(NoAnswer::class, fn () => $ask($host, $options), $what, ...$words);
 };
 $known = ['cafile' => $ca->file] + $client->options();
 
 same('PONG', $ask('localhost', $known), 'the right name and authority, a client certificate, a log-in and a database');
-$refused('127.0.0.1', $known, 'another host name', 'did not match');
+$refused('127.0.0.1', $known, 'another host name', 'mismatch');
 same('PONG', $ask('127.0.0.1', $known + ['peer_name' => 'localhost']), 'peer_name');
-$refused('localhost', ['cafile' => $stranger->file] + $client->options(), 'an authority that nobody knows', 'verify failed');
+$refused('localhost', ['cafile' => $stranger->file] + $client->options(), 'an authority that nobody knows', 'certificate is not accepted');
 same('PONG', $ask('127.0.0.1', ['verify_peer' => '0'] + $client->options()), 'verify_peer=0');
 $refused('localhost', ['cafile' => $ca->file], 'no client certificate');
-$connection = new Connection(Dsn::parse($dsn('localhost', $known)), 10.0, 10.0);
+$connection = tool_node($dsn('localhost', $known));
 $big = random_bytes(1_000_000);
 same('OK', $connection->ask('SET', 'big', $big), 'much to send');
 same([$big, $big], $connection->pipeline([['GET', 'big'], ['GET', 'big']]), 'much to read');
@@ -51,7 +43,7 @@ same([], array_diff(array_column(doctor([], $environment)['all'], 'id'), ['no-pe
 same(0, tool(['ls'], $environment)['status'], 'ls');
 $wrong = ['REDISLOCK_SERVERS' => $dsn('127.0.0.1', $known)];
 same([69, 69], [tool(['ls'], $wrong)['status'], tool(['run', 'job', 'true'], $wrong)['status']], 'with another name neither looks nor locks');
-found(doctor([], $wrong), 'unreachable', 'problem', 'doctor', 'did not match');
+found(doctor([], $wrong), 'unreachable', 'problem', 'doctor', 'mismatch');
 
 // A cluster whose nodes name each other by addresses, which are in no certificate.
 $certificate = $ca->issue('DNS:localhost');

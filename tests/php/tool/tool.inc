@@ -23,6 +23,15 @@ function tool_environment(array $more = []): array
 	return array_filter($more + ['REDISLOCK_SERVERS' => shared_dsn(), 'REDISLOCK_PREFIX' => prefix(), 'TERM' => 'xterm'] + $own, is_string(...));
 }
 
+/** The server of a DSN as the tool reaches it, in this process. */
+function tool_node(string $dsn, float $timeout = 30.0): RedisLock\Tool\Node
+{
+	foreach (['Masters', 'Node', 'NoAnswer', 'RespError'] as $class) {
+		require_once tool_classes() . "/$class.php";
+	}
+	return (new RedisLock\Tool\Masters(new RedisLock\Client($dsn, connectTimeout: 30.0, timeout: $timeout)))->given[0];
+}
+
 /** The tool while it runs. What it prints is read line by line; who never prints one is ended by the test's time limit. */
 final class Tool
 {

@@ -62,7 +62,9 @@ function describe_metrics(): array
 function describe_extension(): array
 {
 	$extension = new ReflectionExtension('redislock');
-	$surface = describe_classes($extension->getClassNames()) + describe_client() + describe_metrics();
+	// A class of an extension has no doc comment that could say @internal.
+	$public = array_diff($extension->getClassNames(), ['RedisLock\Internal']);
+	$surface = describe_classes($public) + describe_client() + describe_metrics();
 	foreach (ini_get_all('redislock') as $name => $setting) {
 		$surface["setting $name"] = ['value' => "access $setting[access]"];
 	}

@@ -1,0 +1,29 @@
+/* For the command-line tool: arbitrary commands, on the connections and the map of masters that locks use. */
+#ifndef RL_ADMIN_H
+#define RL_ADMIN_H
+
+#include "rl_call.h"
+
+/* Commands for one server, sent in one write and never repeated. */
+typedef struct rl_admin_pipeline {
+	const rl_command *commands;
+	size_t count;
+	int64_t blocks_us; /* added to the client's timeout */
+	bool any_shape;    /* see rl_reply_reader_allow_any() */
+	void (*on_reply)(void *context, const rl_reply *reply, const rl_endpoint *server);
+	void *context;
+} rl_admin_pipeline;
+
+/* The data server or sentinel at an address, with the client's login. The caller releases it. NULL: bad address. */
+rl_endpoint *rl_admin_endpoint(const rl_client *client, const char *address, bool sentinel);
+
+/* False: see the error. RL_UNCERTAIN there means that the server closed the connection instead of replying. */
+bool rl_admin_send(const rl_client *client, rl_endpoint *server, const rl_admin_pipeline *pipeline, rl_error *error);
+
+/* Refreshes client->masters, from the sentinels or the first node that has a slot table. False: see the error. */
+bool rl_admin_discover(const rl_client *client, rl_error *error);
+
+/* Iterates over the replicas of a cluster's master; start with *position = 0. NULL: there are no more. */
+const rl_endpoint *rl_admin_next_replica(const rl_masters *masters, const rl_endpoint *master, int *position);
+
+#endif
