@@ -24,6 +24,8 @@ final class Turn
 	/** A writer has met permits or their queue, and joins that with its next try. */
 	private bool $needsTicket = false;
 	private ?Listener $listener = null;
+	/** @var array<string, array{int, float}> by server: how often in a row BLPOP has failed, and when it last did */
+	private static array $failures = [];
 
 	/** @param int $weight how many permits we want; 0: the whole lock */
 	public function __construct(private readonly Server $server, private readonly Keys $keys, private readonly int $weight, private readonly int $limit)
@@ -51,6 +53,13 @@ final class Turn
 			return;
 		}
 		$this->ticket = is_string($ticket) ? $ticket : '';
+		// Each BLPOP costs a connection. After three failures waiters poll: for 1 s, then 2 s, and so on up to 64 s.
+		$server = $this->server->dsn->identity;
+		[$failures, $failedAt] = self::$failures[$server] ?? [0, 0.0];
+		if ($this->listener === null && $failures >= 3 && Call::now() < $failedAt + 2 ** min($failures - 3, 6)) {
+			usleep(random_int(5_000, 100_000));
+			return;
+		}
 		$isReserved = 0;
 		try {
 			for (;;) {
@@ -58,6 +67,7 @@ final class Turn
 				$end = $left < 0 ? INF : ($left + random_int(2, 22)) / 1000;
 				$this->listener ??= new Listener($this->server, $this->keys, $this->ticket, $call->left());
 				$this->take($this->listener->listen(max(0.001, min(1.0, $call->left(), $end))));
+				unset(self::$failures[$server]);
 				$process = getmypid();
 				Call::handleSignals();
 				if ($process !== getmypid()) {
@@ -75,6 +85,7 @@ final class Turn
 			}
 		} catch (FailureException) {
 			// The next try says what is wrong. If only this is refused, we go on without it.
+			self::$failures[$server] = [(self::$failures[$server][0] ?? 0) + 1, Call::now()];
 			$this->listener = null;
 			$this->called = '';
 			usleep(random_int(5_000, 100_000));

@@ -58,6 +58,8 @@ typedef struct rl_endpoint {
 	bool reconnects;              /* see rl_endpoint_reconnect() */
 	int64_t next_reconnect;
 	bool cannot_block;            /* the server refused BLPOP: waiting is polling */
+	int block_closes;             /* how often in a row it closed the connection on BLPOP */
+	int64_t block_closed_at;
 	char *display;                /* for people: "redis://user:***@host:port/db" */
 	char *identity;               /* equal for endpoints whose connections are interchangeable; holds the password! */
 	char *address;                /* "host:port" or the path: identifies the server, without the login */

@@ -49,6 +49,9 @@ bool rl_waiter_take_place(rl_waiter *waiter, rl_wake *wake);
 /* Looks at the blocked connection. True: go on waiting; false: *wake says why the wait is over. */
 bool rl_waiter_check_place(rl_waiter *waiter, rl_wake *wake);
 
+/* For a waiter that polls. True: it is time to try BLPOP again. */
+bool rl_waiter_end_polling(const rl_waiter *waiter);
+
 /* When to poke next, after the holder's lease was seen: about every second, and right after the lease's end. */
 void rl_waiter_schedule_poke(rl_waiter *waiter, int64_t left_ms);
 

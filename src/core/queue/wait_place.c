@@ -13,7 +13,12 @@ enum {
 	/* The server's own limit on a BLPOP is only there in case we vanish: it comes this much after the wait. */
 	BLOCK_MARGIN_US = 1000 * RL_US_PER_MS,
 	/* How long a waiter that leaves waits for the server to confirm it. */
-	LEAVE_US = 20 * RL_US_PER_MS
+	LEAVE_US = 20 * RL_US_PER_MS,
+	/* A BLPOP that has lasted this long was accepted. */
+	ACCEPTED_US = 500 * RL_US_PER_MS,
+	/* After so many connections in a row were closed on BLPOP, waiters poll: for 1 s, then 2 s, and so on up to 64 s. */
+	CLOSES_BEFORE_POLLING = 3,
+	CLOSES_MAX = CLOSES_BEFORE_POLLING + 6
 };
 
 /*
@@ -44,6 +49,7 @@ static bool send_block(rl_waiter *waiter)
 	}
 	snprintf(seconds, sizeof(seconds), "%lld.%03lld", (long long) (block / RL_US_PER_S),
 		(long long) (block % RL_US_PER_S / RL_US_PER_MS));
+	waiter->blocked_at = rl_waiter_now(waiter);
 	sent = write_own_list(waiter, &own);
 	if (sent) {
 		rl_command_init_plain(&command, "BLPOP");
@@ -103,6 +109,7 @@ static bool handle_block_error(rl_waiter *waiter, rl_slice text, rl_wake *wake)
 	rl_waiter_drop(waiter, &waiter->blocked);
 	if (forbidden) {
 		call->server->cannot_block = true;
+		call->server->block_closes = 0;
 		*wake = RL_WAKE_TRY;
 		return false;
 	}
@@ -142,6 +149,38 @@ static bool read_answer(rl_waiter *waiter, const rl_reply *reply)
 	return true;
 }
 
+/* Twemproxy refuses BLPOP by closing the connection. A failing server looks the same, so polling is only temporary. */
+static void count_close(const rl_waiter *waiter)
+{
+	rl_endpoint *server = waiter->call->server;
+
+	/* One outage counts once, however many waiters it hits. */
+	if (!server->cannot_block && waiter->blocked_at >= server->block_closed_at) {
+		server->block_closed_at = rl_waiter_now(waiter);
+		server->block_closes += server->block_closes < CLOSES_MAX;
+		server->cannot_block = server->block_closes >= CLOSES_BEFORE_POLLING;
+	}
+}
+
+static void forget_closes(rl_endpoint *server)
+{
+	if (server->block_closes > 0) {
+		server->block_closes = 0;
+		server->cannot_block = false;
+	}
+}
+
+bool rl_waiter_end_polling(const rl_waiter *waiter)
+{
+	rl_endpoint *server = waiter->call->server;
+	const int doublings = server->block_closes - CLOSES_BEFORE_POLLING;
+
+	if (doublings >= 0 && rl_waiter_now(waiter) >= server->block_closed_at + ((int64_t) RL_US_PER_S << doublings)) {
+		server->cannot_block = false;
+	}
+	return !server->cannot_block;
+}
+
 bool rl_waiter_check_place(rl_waiter *waiter, rl_wake *wake)
 {
 	rl_call *call = waiter->call;
@@ -149,8 +188,12 @@ bool rl_waiter_check_place(rl_waiter *waiter, rl_wake *wake)
 
 	switch (rl_connection_receive(waiter->blocked, &reply)) {
 		case RL_PENDING:
+			if (call->server->block_closes > 0 && rl_waiter_now(waiter) >= waiter->blocked_at + ACCEPTED_US) {
+				forget_closes(call->server);
+			}
 			return true;
 		case RL_FAILED:
+			count_close(waiter);
 			*call->error = *rl_connection_error(waiter->blocked);
 			rl_waiter_drop(waiter, &waiter->blocked);
 			rl_call_note_failure(call, false);
@@ -168,6 +211,7 @@ bool rl_waiter_check_place(rl_waiter *waiter, rl_wake *wake)
 		*wake = RL_WAKE_FAILED;
 		return false;
 	}
+	forget_closes(call->server);
 	if (waiter->reservation_length > 0 && waiter->reservation[0] == '~') {
 		rl_waiter_pass_on(waiter);
 	}
@@ -247,6 +291,9 @@ static bool take_last_answer(rl_waiter *waiter, rl_progress progress, const rl_r
 {
 	const rl_runtime *runtime = waiter->call->runtime;
 
+	if (progress == RL_READY) {
+		forget_closes(waiter->call->server);
+	}
 	if (progress == RL_READY && read_answer(waiter, reply) && reusable) {
 		rl_pool_give(runtime->connections, waiter->blocked);
 		waiter->blocked = NULL;

@@ -14,25 +14,12 @@ if (trim((string) shell_exec('PATH=$PATH:/usr/sbin command -v nutcracker')) === 
 <?php
 require __DIR__ . '/tool.inc';
 require __DIR__ . '/../include/fault_proxy.inc';
+require __DIR__ . '/../include/twemproxy.inc';
 
 $server = RedisServer::start(['appendonly' => 'yes'], tcp: true);
-$port = free_port();
-$stats = free_port();
-file_put_contents("$server->dir/nutcracker.yml", <<<YAML
-	pool:
-	  listen: 127.0.0.1:$port
-	  redis: true
-	  hash: fnv1a_64
-	  timeout: 2000
-	  servers:
-	   - 127.0.0.1:$server->port:1
-	YAML);
-// It ends with the pipe of ours that it reads from, also if we are killed.
-$command = 'PATH=$PATH:/usr/sbin; nutcracker -c "$1/nutcracker.yml" -s "$2" -a 127.0.0.1 -o "$1/nutcracker.log" & read line; kill $!; wait';
-$proxy = proc_open(['sh', '-c', $command, 'sh', $server->dir, (string) $stats], [['pipe', 'r'], ['file', '/dev/null', 'w'], ['file', '/dev/null', 'w']], $pipes);
-wait_until(fn () => @stream_socket_client("tcp://127.0.0.1:$port", $number, $text, 1.0), 'nutcracker listens');
+$proxy = new Twemproxy($server);
 
-$environment = ['REDISLOCK_SERVERS' => "redis://127.0.0.1:$port", 'REDISLOCK_PREFIX' => 'test:'];
+$environment = ['REDISLOCK_SERVERS' => $proxy->dsn, 'REDISLOCK_PREFIX' => 'test:'];
 $said = doctor([], $environment);
 found($said, 'proxy', 'problem', 'Twemproxy', 'Twemproxy', 'directly to the server');
 found($said, 'blpop-forbidden', 'warning', 'BLPOP', 'closes the connection');
@@ -40,8 +27,6 @@ check(!isset($said['ids']['missing-command']) && !isset($said['ids']['not-checke
 same(1, $said['status'], 'exit status');
 same([], doctor([], ['REDISLOCK_SERVERS' => $server->tcpDsn(), 'REDISLOCK_PREFIX' => 'test:'])['all'], 'straight to the server all is well');
 same(0, tool(['run', 'job', 'true'], $environment)['status'], 'a lock without a wait can be had even so');
-fclose($pipes[0]);
-proc_close($proxy);
 
 // Envoy cannot be had as a Debian package, so this answers what Envoy is documented to answer: PING itself, and an error to
 // what it does not support.
