@@ -109,10 +109,10 @@ final class Rights
 	/** Why a key cannot be written; null: it can. */
 	private function useKey(string $key): ?string
 	{
-		// GT on a key without a time to live does nothing, but it asks for the right to write.
+		// The server checks the right to write before it rejects the invalid time.
 		$answer = $this->scriptsForbidden === null
 			? $this->attempt(0.0, 'EVAL', 'return 1', '1', $key)
-			: $this->attempt(0.0, 'PEXPIRE', $key, '0', 'GT');
+			: $this->attempt(0.0, 'PEXPIRE', $key, 'never');
 		return $this->isAboutKeys($answer) ? $answer->getMessage() : null;
 	}
 
@@ -123,7 +123,7 @@ final class Rights
 			return;
 		}
 		$calls = [
-			'set' => [$lock, 'redislock doctor', 'NX', 'PX', '1000'], 'get' => [$lock], 'exists' => [$lock], 'pttl' => [$lock], 'pexpire' => [$lock, '1000', 'GT'],
+			'set' => [$lock, 'redislock doctor', 'NX', 'PX', '1000'], 'get' => [$lock], 'exists' => [$lock], 'pttl' => [$lock], 'pexpire' => [$lock, '1000'],
 			'del' => [$lock], 'rpush' => [$wake, '1'], 'lpush' => [$wake, '1'], 'llen' => [$wake], 'ltrim' => [$wake, '1', '0'], 'time' => [],
 			'lrange' => [$wake, '0', '0'], 'lpop' => [$wake], 'zadd' => [$wake, '1', '1'], 'zcard' => [$wake], 'zrange' => [$wake, '0', '0'],
 			'zscore' => [$wake, '1'], 'zrem' => [$wake, '1'], 'zremrangebyscore' => [$wake, '0', '1'], 'incr' => [$wake], 'pexpireat' => [$wake, '1'],

@@ -35,13 +35,13 @@ final class ServerCheck extends NodeCheck
 		$valkey = $server['valkey_version'] ?? null;
 		$version = $valkey ?? $server['redis_version'] ?? '';
 		$name = $valkey === null ? 'Redis' : 'Valkey';
-		$least = $valkey === null ? '7.0' : '7.2';
+		$least = $valkey === null ? '6.0' : '7.2';
 		if ($version === '' || version_compare($version, $least, '<')) {
 			yield Finding::problem(
 				'server-version',
 				$node->address(),
 				"$name " . ($version === '' ? 'of unknown version' : $version) . " is older than $least",
-				'the scripts need Redis 7.0 or Valkey 7.2: update the server',
+				'the scripts need Redis 6.0 or Valkey 7.2: update the server',
 			);
 		}
 		foreach (['dragonfly_version' => 'Dragonfly', 'garnet_version' => 'Garnet'] as $field => $other) {

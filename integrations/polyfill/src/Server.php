@@ -194,6 +194,10 @@ final class Server
 	/** Null: it is about the connection. What a server says begins with a code in capitals, and so does one thing that phpredis says. */
 	private function serverError(string $message): ?ServerException
 	{
+		// Redis 6 puts a location before the error of a command inside a script, which hides its code.
+		if (preg_match('/^(?:ERR Error running script.*)?@user_script:[\d: -]*(([A-Z]{3})?.*)$/s', $message, $inner) === 1) {
+			$message = (isset($inner[2]) ? '' : 'ERR ') . rtrim($inner[1]);
+		}
 		if (preg_match('/^(?:Failed: )?(?!\w+ failed while)(([A-Z]{3,})(?: .*)?)$/s', $message, $parts) !== 1) {
 			return null;
 		}
