@@ -438,6 +438,7 @@ See CHANGELOG.md.
   <file name="tests/php/include/skipif.inc" role="test"/>
   <file name="tests/php/include/skipif_slow.inc" role="test"/>
   <file name="tests/php/include/traffic.inc" role="test"/>
+  <file name="tests/php/include/twemproxy.inc" role="test"/>
   <file name="tests/php/include/uses.inc" role="test"/>
   <file name="tests/php/include/worker.inc" role="test"/>
   <file name="tests/php/inspect/by_token.phpt" role="test"/>
@@ -600,6 +601,7 @@ See CHANGELOG.md.
   <file name="tests/php/tool/top.phpt" role="test"/>
   <file name="tests/php/tool/watch.phpt" role="test"/>
   <file name="tests/php/tool/where.inc" role="test"/>
+  <file name="tests/php/waiting/blpop_closes.phpt" role="test"/>
   <file name="tests/php/waiting/blpop_forbidden.phpt" role="test"/>
   <file name="tests/php/waiting/claim_late.phpt" role="test"/>
   <file name="tests/php/waiting/claimer_killed.phpt" role="test"/>

@@ -19,14 +19,20 @@ $take = <<<'PHP'
 	PHP;
 $port = $cluster->nodes[1]->port;
 $types = ['ip' => "127.0.0.1:$port", 'unknown-endpoint' => ":$port", 'hostname' => "?:$port", 'hostname ' => "localhost:$port"];
+if (redis_is_before('7.0')) {
+	// It can only announce a host name in place of its address.
+	$types = ['' => "127.0.0.1:$port", 'localhost' => "localhost:$port"];
+}
+$taken = [];
 foreach ($types as $type => $address) {
-	$set('cluster-preferred-endpoint-type', trim($type));
-	str_starts_with($address, 'localhost') && $set('cluster-announce-hostname', 'localhost');
+	$set(redis_is_before('7.0') ? 'cluster-announce-ip' : 'cluster-preferred-endpoint-type', trim($type));
+	$type === 'hostname ' && $set('cluster-announce-hostname', 'localhost');
 	wait_until(fn () => str_ends_with($says(), " $address"), "MOVED names $address");
 	// Each in a new process, which knows one node.
-	same([true, true, true], (new Worker($take, [$cluster->dsn(), $names]))->hear(), "redirected to $address");
+	$taken[$address] = (new Worker($take, [$cluster->dsn(), $names]))->hear();
 }
+same(array_fill_keys($types, [true, true, true]), $taken, 'each kind of redirection is followed');
 done();
 ?>
 --EXPECT--
-4 checks passed
+1 checks passed

@@ -19,6 +19,7 @@ $each = fn (callable $ask): array => array_map(
 );
 $forget = fn () => $each(fn (RespConnection $node) => $node->must('CONFIG', 'RESETSTAT'));
 $calls = fn (string $command): array => $each(fn (RespConnection $node) => $node->calls()[$command] ?? 0);
+$questions = fn (): array => redis_is_before('7.0') ? $each(fn (RespConnection $node) => $node->callsByOthers('cluster')) : $calls('cluster|slots');
 $redirections = fn (): array => $each(fn (RespConnection $node) => (int) substr($node->info('errorstats')['errorstat_MOVED'] ?? '', strlen('count=')));
 $connections = fn (): array => $each(fn (RespConnection $node) => preg_match_all('/ laddr=127\.0\.0\.1:.* flags=N /', $node->must('CLIENT', 'LIST')));
 
@@ -33,7 +34,7 @@ $worker = new Worker('$lock = (new RedisLock\Client($argument[0], prefix()))->lo
 check($worker->hear() > 0, 'a new process gets its lock');
 $seen = [array_sum($connections()) - $before, array_sum($redirections()), array_sum($calls('evalsha'))];
 same([2, 1, 1], $seen, 'after 4 round trips: to connect, to be sent elsewhere, to connect there, and to get it');
-between(0, 1, array_sum($calls('cluster|slots')), 'the question where the slots are comes along with them');
+between(0, 1, array_sum($questions()), 'the question where the slots are comes along with them');
 $worker->end();
 
 $names = array_map(fn (int $i) => "job $i", range(1, 8));
@@ -46,7 +47,7 @@ for ($moves = 0; $moves < 40; $moves++) {
 }
 same([], $traffic->end()['errors'], 'no error while slots move');
 $seconds = (hrtime(true) - $begun) / 1e9;
-between(12, 12 * (1 + $seconds), array_sum($calls('cluster|slots')), 'while slots move, each process asks no more than once a second');
+between(12, 12 * (1 + $seconds), array_sum($questions()), 'while slots move, each process asks no more than once a second');
 
 // Everybody comes at once, and what they know is out of date: the first node is gone.
 $processes = (int) (getenv('TEST_PROCESSES') ?: 20);
@@ -58,7 +59,7 @@ $begun = hrtime(true);
 start_together($workers);
 $got = array_filter(array_map(fn (Worker $worker) => $worker->hear() > 0, $workers));
 same($processes, count($got), 'all processes get their locks');
-between(0, $processes * (1 + (hrtime(true) - $begun) / 1e9), array_sum($calls('cluster|slots')), 'they ask no more than once a second either');
+between(0, $processes * (1 + (hrtime(true) - $begun) / 1e9), array_sum($questions()), 'they ask no more than once a second either');
 done();
 ?>
 --EXPECT--

@@ -25,7 +25,7 @@ $ids = function () use ($redis) {
 	return array_values(array_diff($found[1], [(string) $redis->must('CLIENT', 'ID')]));
 };
 $calls = function () use ($redis) {
-	return array_diff_key($redis->calls(), ['client|list' => 0, 'client|id' => 0]);
+	return array_diff_key($redis->calls(), ['client' => 0, 'client|list' => 0, 'client|id' => 0]);
 };
 /* Runs code in a child and waits for its end. */
 $fork = function (callable $code): int {

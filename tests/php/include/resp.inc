@@ -37,9 +37,11 @@ final class RespConnection
 
 	/** @var resource */
 	private $stream;
+	/** @var array<string, array<string, int>> by address and command: what this process sent since CONFIG RESETSTAT */
+	private static array $sent = [];
 
 	/** @param string $address as for stream_socket_client(): unix:///path or tcp://127.0.0.1:6379 */
-	public function __construct(string $address, private readonly float $timeout = 30.0)
+	public function __construct(private readonly string $address, private readonly float $timeout = 30.0)
 	{
 		$stream = @stream_socket_client($address, $number, $text, 5.0);
 		if ($stream === false) {
@@ -68,6 +70,11 @@ final class RespConnection
 
 	public function send(string|int|float ...$words): void
 	{
+		$name = strtolower((string) $words[0]);
+		self::$sent[$this->address][$name] = (self::$sent[$this->address][$name] ?? 0) + 1;
+		if ($words === ['CONFIG', 'RESETSTAT']) {
+			self::$sent[$this->address] = [];
+		}
 		$text = '*' . count($words) . "\r\n";
 		foreach ($words as $word) {
 			$word = (string) $word;
@@ -138,6 +145,12 @@ final class RespConnection
 		}
 		ksort($calls);
 		return $calls;
+	}
+
+	/** Calls of a command, less those through this class. For Redis 6, which does not count subcommands apart. */
+	public function callsByOthers(string $command): int
+	{
+		return ($this->calls()[$command] ?? 0) - (self::$sent[$this->address][$command] ?? 0);
 	}
 
 	public function close(): void

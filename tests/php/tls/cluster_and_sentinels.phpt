@@ -28,7 +28,7 @@ check((new RedisLock\Client($secure($cluster->seededDsn()), prefix()))->lock('jo
 
 // The DSN has a name, and the cluster announces addresses.
 $certify = function (RedisServer $node, Certificate $certificate): void {
-	$node->connect()->must('CONFIG', 'SET', 'tls-cert-file', $certificate->cert, 'tls-key-file', $certificate->key);
+	replace_certificate($node->connect(), $certificate);
 	$node->connect()->must('CLIENT', 'KILL', 'TYPE', 'normal');
 };
 $certify($cluster->nodes[0], $ca->issue('DNS:localhost'));

@@ -85,7 +85,7 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	$lock = $client->lock('job');
 	$redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
 	$renewed = $ca->issue('DNS:elsewhere.example');
-	$redis->must('CONFIG', 'SET', 'tls-cert-file', $renewed->cert, 'tls-key-file', $renewed->key);
+	replace_certificate($redis, $renewed);
 	throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(), "$version: another certificate, and not one for us", 'not accepted');
 }
 done();

@@ -25,7 +25,7 @@ same(true, $lock->release(), 'all nodes: release');
 // One is gone, and one has a certificate for somebody else from now on.
 $nodes[0]->kill();
 $wrong = $ca->issue('DNS:elsewhere.example');
-$nodes[1]->connect()->must('CONFIG', 'SET', 'tls-cert-file', $wrong->cert, 'tls-key-file', $wrong->key);
+replace_certificate($nodes[1]->connect(), $wrong);
 $nodes[1]->connect()->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
 for ($i = 0; $i < 3; $i++) {
 	$last = $fence;

@@ -148,6 +148,23 @@ function tls_options(Certificate $certificate, Authority $trusted): array
 	];
 }
 
+/** Gives a running server another certificate. */
+function replace_certificate(RespConnection $redis, Certificate $new): void
+{
+	if (!redis_is_before('7.0')) {
+		$redis->must('CONFIG', 'SET', 'tls-cert-file', $new->cert, 'tls-key-file', $new->key);
+		return;
+	}
+	// Redis 6 takes one setting at a time, and the pair must match after each. So both move to one file, which then changes.
+	$get = fn (string $name): string => $redis->must('CONFIG', 'GET', $name)[1];
+	$file = $get('dir') . '/pair.pem';
+	foreach ([[$get('tls-cert-file'), $get('tls-key-file')], [$new->cert, $new->key]] as $pair) {
+		file_put_contents($file, array_map(file_get_contents(...), array_unique($pair)));
+		$redis->must('CONFIG', 'SET', 'tls-cert-file', $file);
+		$redis->must('CONFIG', 'SET', 'tls-key-file', $file);
+	}
+}
+
 /**
  * A Redis that speaks TLS on $server->port, and on its unix socket as ever.
  *

@@ -30,7 +30,9 @@ same($fences, $listed(['REDISLOCK_SERVERS' => 'redis://127.0.0.1:' . free_port()
 
 // How the nodes name each other.
 foreach (['unknown-endpoint', 'hostname', 'ip'] as $type) {
-	array_map(fn (RedisServer $node) => $node->connect()->must('CONFIG', 'SET', 'cluster-preferred-endpoint-type', $type), $cluster->nodes);
+	// Redis 6 can only announce a host name in place of its address.
+	$setting = redis_is_before('7.0') ? ['cluster-announce-ip', ['hostname' => 'localhost', 'ip' => '127.0.0.1'][$type] ?? ''] : ['cluster-preferred-endpoint-type', $type];
+	array_map(fn (RedisServer $node) => $node->connect()->must('CONFIG', 'SET', ...$setting), $cluster->nodes);
 	same($fences, $listed($environment), "cluster-preferred-endpoint-type $type");
 }
 

@@ -37,10 +37,22 @@ $services = [
 ];
 $cluster = new Cluster(options: ['appendonly' => 'yes', 'cluster-require-full-coverage' => 'no']);
 $server = RedisServer::start(['appendonly' => 'yes'], tcp: true);
+/** Redis 6 rejects rules for commands that it lacks, and cannot deny a subcommand: it has to allow all the others. */
+$rulesOfRedis6 = function (array $refused) use ($cluster): array {
+	$redis = $cluster->nodes[0]->connect();
+	$rules = [];
+	foreach (array_intersect(array_column($redis->must('COMMAND'), 0), preg_replace('/\|.*/', '', $refused)) as $command) {
+		$rules[] = "-$command";
+		$help = in_array($command, $refused, true) ? [] : preg_filter('/^([A-Z-]+)\b.*/s', "$command|\$1", $redis->must($command, 'HELP'));
+		array_push($rules, ...preg_filter('/^/', '+', array_diff(array_map(strtolower(...), $help), $refused)));
+	}
+	return $rules;
+};
 foreach ($services as $service => [$where, $refused]) {
-	$rules = array_map(fn (string $command) => "-$command", explode(' ', "$all $refused"));
+	$commands = explode(' ', "$all $refused");
+	$rules = redis_is_before('7.0') ? $rulesOfRedis6($commands) : ['&*', ...array_map(fn (string $command) => "-$command", $commands)];
 	foreach ($where === 'cluster' ? $cluster->nodes : [$server] as $node) {
-		$node->connect()->must('ACL', 'SETUSER', 'customer', 'reset', 'on', '>s3cret', '~*', '&*', '+@all', ...$rules);
+		$node->connect()->must('ACL', 'SETUSER', 'customer', 'reset', 'on', '>s3cret', '~*', '+@all', ...$rules);
 	}
 	$environment = ['REDISLOCK_SERVERS' => 'redis://customer:s3cret@127.0.0.1:' . ($where === 'cluster' ? $cluster->nodes[0] : $server)->port];
 	$said = doctor([], $environment);
