@@ -194,15 +194,22 @@ See CHANGELOG.md.
   <file name="src/lua/acquire.lua" role="src"/>
   <file name="src/lua/attach.lua" role="src"/>
   <file name="src/lua/force_release.lua" role="src"/>
+  <file name="src/lua/hold.lua" role="src"/>
   <file name="src/lua/inspect.lua" role="src"/>
   <file name="src/lua/leave.lua" role="src"/>
   <file name="src/lua/lib/admit.lua" role="src"/>
   <file name="src/lua/lib/clock.lua" role="src"/>
+  <file name="src/lua/lib/compare_fence.lua" role="src"/>
+  <file name="src/lua/lib/details.lua" role="src"/>
+  <file name="src/lua/lib/details_argument.lua" role="src"/>
+  <file name="src/lua/lib/details_key.lua" role="src"/>
   <file name="src/lua/lib/enqueue.lua" role="src"/>
+  <file name="src/lua/lib/expire_details.lua" role="src"/>
   <file name="src/lua/lib/extend.lua" role="src"/>
   <file name="src/lua/lib/grant_fence.lua" role="src"/>
   <file name="src/lua/lib/hand_over.lua" role="src"/>
   <file name="src/lua/lib/has_queue.lua" role="src"/>
+  <file name="src/lua/lib/helper_key.lua" role="src"/>
   <file name="src/lua/lib/holders.lua" role="src"/>
   <file name="src/lua/lib/new_fence.lua" role="src"/>
   <file name="src/lua/lib/node_ready.lua" role="src"/>
@@ -219,6 +226,7 @@ See CHANGELOG.md.
   <file name="src/lua/lib/take_back.lua" role="src"/>
   <file name="src/lua/lib/version.lua" role="src"/>
   <file name="src/lua/permit_acquire.lua" role="src"/>
+  <file name="src/lua/permit_hold.lua" role="src"/>
   <file name="src/lua/permit_poke.lua" role="src"/>
   <file name="src/lua/permit_release.lua" role="src"/>
   <file name="src/lua/permit_renew.lua" role="src"/>
@@ -236,6 +244,8 @@ See CHANGELOG.md.
   <file name="src/php/client_methods.c" role="src"/>
   <file name="src/php/client_object.c" role="src"/>
   <file name="src/php/client_object.h" role="src"/>
+  <file name="src/php/details.c" role="src"/>
+  <file name="src/php/details.h" role="src"/>
   <file name="src/php/exceptions.c" role="src"/>
   <file name="src/php/exceptions.h" role="src"/>
   <file name="src/php/grant.c" role="src"/>
@@ -424,6 +434,11 @@ See CHANGELOG.md.
   <file name="tests/php/fence/names_are_independent.phpt" role="test"/>
   <file name="tests/php/fence/order_64_processes.phpt" role="test"/>
   <file name="tests/php/fence/retention.phpt" role="test"/>
+  <file name="tests/php/holder/deployments.phpt" role="test"/>
+  <file name="tests/php/holder/faults.phpt" role="test"/>
+  <file name="tests/php/holder/holder.inc" role="test"/>
+  <file name="tests/php/holder/kinds.phpt" role="test"/>
+  <file name="tests/php/holder/renewal.phpt" role="test"/>
   <file name="tests/php/include/check.inc" role="test"/>
   <file name="tests/php/include/cluster.inc" role="test"/>
   <file name="tests/php/include/fault_proxy.inc" role="test"/>
@@ -582,6 +597,7 @@ See CHANGELOG.md.
   <file name="tests/php/tool/doctor_settings.phpt" role="test"/>
   <file name="tests/php/tool/doctor_states.phpt" role="test"/>
   <file name="tests/php/tool/dsn.phpt" role="test"/>
+  <file name="tests/php/tool/holder.phpt" role="test"/>
   <file name="tests/php/tool/inspect.phpt" role="test"/>
   <file name="tests/php/tool/ls.phpt" role="test"/>
   <file name="tests/php/tool/man_page.phpt" role="test"/>
@@ -684,6 +700,7 @@ See CHANGELOG.md.
   <file name="tool/Doctor/TimeoutCheck.php" role="data"/>
   <file name="tool/ExitCode.php" role="data"/>
   <file name="tool/Help.php" role="data"/>
+  <file name="tool/HolderDetails.php" role="data"/>
   <file name="tool/Interrupted.php" role="data"/>
   <file name="tool/Keys.php" role="data"/>
   <file name="tool/LockReader.php" role="data"/>

@@ -10,6 +10,8 @@ namespace RedisLock\Tool;
 final class LockReader
 {
 	private const CHUNK = 200;
+	/** Of a shared lock or a semaphore, so that a look stays cheap. `inspect` shows all. */
+	private const MOST_DETAILS = 3;
 
 	/** @var array<string, NoAnswer|RespError> address => what was wrong, of the last look */
 	public array $failed = [];
@@ -92,7 +94,7 @@ final class LockReader
 		return $this->states([$name])[0];
 	}
 
-	/** @param list<string> $names @return list<array{token: ?string, left: int, fence: ?int, waiters: bool, permits: ?int}> */
+	/** @param list<string> $names @return list<array{token: ?string, left: int, fence: ?int, waiters: bool, permits: ?int, details: list<HolderDetails>}> */
 	private function look(Node $node, array $names): array
 	{
 		$commands = [];
@@ -100,37 +102,47 @@ final class LockReader
 			// One key each: while a cluster moves a slot, only these are answered.
 			$lock = $this->keys->lock($name);
 			array_push($commands, ['GET', $lock], ['PTTL', $lock], ['GET', $this->keys->beside($name, 'fence')], ['GET', $this->keys->beside($name, 'wait')]);
+			$commands[] = ['GET', HolderDetails::key($this->keys, $name)];
 		}
 		$answers = $this->masters->ask($node, $commands);
 		foreach ($answers as $i => $answer) {
 			if ($answer instanceof RespError) {
-				// What is no text is no lock.
-				$answers[$i] = $answer->word === 'WRONGTYPE' ? null : throw $answer;
+				// What is no text is no lock. Details are optional.
+				$answers[$i] = $answer->word === 'WRONGTYPE' || $i % 5 === 4 ? null : throw $answer;
 			}
 		}
 		return array_map(fn (array $one, string $name): array => [
-			'permits' => str_starts_with((string) $one[0], 'shared:') ? $this->permits($node, $name, (int) $one[1]) : null,
+			...(str_starts_with((string) $one[0], 'shared:') ? $this->permits($node, $name, (int) $one[1])
+				: ['permits' => null, 'details' => array_filter([HolderDetails::parse($one[4], (string) $one[0], (string) $one[2])])]),
 			'token' => $one[0],
 			'left' => (int) $one[1],
 			'fence' => is_string($one[2]) && preg_match('/^[1-9]\d{0,15}$/', $one[2]) ? (int) $one[2] : null,
 			'waiters' => $one[3] !== null,
-		], array_chunk($answers, 4), $names);
+		], array_chunk($answers, 5), $names);
 	}
 
-	/** How many are in use; null: this login must not know. @param int $left ms that the lock key has left */
-	private function permits(Node $node, string $name, int $left): ?int
+	/**
+	 * @param int $left ms that the lock key has left
+	 * @return array{permits: ?int, details: list<HolderDetails>} how many are in use (null: this login must not know), and by whom
+	 */
+	private function permits(Node $node, string $name, int $left): array
 	{
 		$entries = $this->masters->ask($node, [['ZRANGE', $this->keys->beside($name, 'holders'), '0', '-1', 'WITHSCORES']])[0];
 		if (!is_array($entries)) {
-			return null;
+			return ['permits' => null, 'details' => []];
 		}
 		$ends = array_column(array_chunk($entries, 2), 1, 0);
 		// The lock key ends with the last of them. What begins with ~ is an invitation.
 		$now = (int) end($ends) - $left;
-		return count(array_filter($ends, fn (string $end, int|string $token) => $end >= $now && !str_starts_with((string) $token, '~'), ARRAY_FILTER_USE_BOTH));
+		$ends = array_filter($ends, fn (string $end, int|string $token) => $end >= $now && !str_starts_with((string) $token, '~'), ARRAY_FILTER_USE_BOTH);
+		// A holder's further permits end in ":2", ":3" and so on.
+		$tokens = array_slice(preg_grep('/[0-9a-f]{32}:\d+$/', array_map(strval(...), array_keys($ends)), PREG_GREP_INVERT), 0, self::MOST_DETAILS);
+		$stored = $tokens === [] ? [] : $this->masters->ask($node, array_map(fn (string $token): array => ['GET', HolderDetails::key($this->keys, $name, $token)], $tokens));
+		$details = array_map(fn (mixed $value, string $token): ?HolderDetails => HolderDetails::parse($value, $token, $ends[$token]), $stored, $tokens);
+		return ['permits' => count($ends), 'details' => array_values(array_filter($details))];
 	}
 
-	/** @param list<array{token: ?string, left: int, fence: ?int, waiters: bool, permits: ?int}> $seen one per node that answered */
+	/** @param list<array{token: ?string, left: int, fence: ?int, waiters: bool, permits: ?int, details: list<HolderDetails>}> $seen one per node that answered */
 	private function merge(string $name, array $seen): LockState
 	{
 		$tokens = array_count_values(
@@ -150,6 +162,9 @@ final class LockReader
 			array_filter($seen, fn (array $one) => $one['token'] === $token),
 		);
 		rsort($left);
+		// A node that missed a takeover has the same token, with the earlier holder's fence and details.
+		$newest = array_filter($seen, fn (array $one): bool => $one['token'] === $token);
+		usort($newest, fn (array $a, array $b): int => $b['fence'] <=> $a['fence']);
 		return new LockState(
 			$name,
 			$token,
@@ -160,6 +175,7 @@ final class LockReader
 			$token === null && $first !== null,
 			$majority === 1 ? null : $count,
 			$token === null ? null : $seen[0]['permits'],
+			$token === null ? [] : $newest[0]['details'],
 		);
 	}
 

@@ -14,6 +14,7 @@ final class LockState
 	 * @param bool $reserved nobody holds it, but the first waiter is about to
 	 * @param int|null $nodes on a quorum: how many nodes hold it for this holder
 	 * @param int|null $permits of a shared lock or a semaphore: how many are in use. The token is of nobody then
+	 * @param list<HolderDetails> $details of the holder, or of a few holders of permits
 	 */
 	public function __construct(
 		public readonly string $name,
@@ -24,6 +25,7 @@ final class LockState
 		public readonly bool $reserved,
 		public readonly ?int $nodes = null,
 		public readonly ?int $permits = null,
+		public readonly array $details = [],
 	) {
 	}
 
@@ -41,6 +43,19 @@ final class LockState
 		};
 	}
 
+	/** The holder has finished, and a minimum hold time keeps others out. */
+	public function isMinHold(): bool
+	{
+		return str_starts_with((string) $this->token, HolderDetails::MIN_HOLD);
+	}
+
+	/** For the column HOLDER; empty if nothing is known. */
+	public function holder(): string
+	{
+		$holders = array_map(fn (HolderDetails $details): string => $details->summary(), $this->details);
+		return rtrim(($this->isMinHold() ? '(finished) ' : '') . implode('; ', $holders));
+	}
+
 	public function word(): string
 	{
 		return $this->held() ? 'held' : ($this->reserved ? 'reserved' : 'free');
@@ -49,6 +64,7 @@ final class LockState
 	/** For programs; without the token, which is a secret. @return array<string, mixed> */
 	public function forJson(): array
 	{
+		$holders = array_map(fn (HolderDetails $details): array => ['details' => $details->forJson()], $this->details);
 		return Text::nameInJson($this->name) + [
 			'held' => $this->held(),
 			'reserved' => $this->reserved,
@@ -57,6 +73,8 @@ final class LockState
 			'endless' => $this->remaining !== null && is_infinite($this->remaining),
 			'fence' => $this->fence,
 			'waiters' => $this->waiters,
+			...($this->permits === null ? $holders[0] ?? [] : array_filter(['holders' => $holders])),
+			...array_filter(['minHold' => $this->isMinHold()]),
 		] + ($this->nodes === null ? [] : ['nodes' => $this->nodes]) + ($this->permits === null ? [] : ['permits' => $this->permits]);
 	}
 }

@@ -18,6 +18,7 @@
 --
 -- Each key, argument and table costs the server time, so callers omit defaults and the usual answer is plain text.
 --include lib/version.lua
+--include lib/details_argument.lua
 
 -- The usual case comes before the functions, because creating a function costs nearly as much as a command.
 -- This SET also makes a replica answer READONLY, instead of deciding from stale data.
@@ -37,7 +38,14 @@ if redis7 and not holder then
 		stored = redis.pcall('SET', KEYS[2], now, 'PX', retention, 'GET')
 		-- Numbers with as many digits compare like text.
 		if not stored or (#stored == #now and stored < now and string.find(stored, '^[1-9]%d*$')) then
-			return now
+			if not details then
+				return now
+			elseif tonumber(ARGV[2]) <= tonumber(retention) then
+				-- What write_details() does, without its functions.
+				redis.pcall('SET', string.gsub(KEYS[2], '}:redislock:fence', '}:redislock:details', 1),
+					now .. ' ' .. ARGV[1] .. '\n' .. now .. details, 'PX', ARGV[2])
+				return now
+			end
 		end
 	end
 end
@@ -48,6 +56,11 @@ end
 --include lib/has_queue.lua
 
 local function granted(fence, ahead)
+	if details then
+		--include lib/details.lua
+		local since = ahead and string.format('%.0f', fence - ahead) or fence
+		write_details(ARGV[1], 0, fence, since .. details, ARGV[2])
+	end
 	return ahead and {1, fence, ahead} or fence
 end
 

@@ -11,6 +11,9 @@
 --       {0}: the token does not hold the lock
 --       {2}: this call had attached, and another owner has got a fence since. A new number takes the lock over again
 --include lib/version.lua
+--include lib/details_argument.lua
+--include lib/clock.lua
+--include lib/details.lua
 --include lib/new_fence.lua
 --include lib/replicate.lua
 --include lib/require_master.lua
@@ -39,6 +42,7 @@ if redis.call('GET', KEYS[1]) == ARGV[1] then
 	-- As long as the lock: once that is gone the token holds nothing. The last 16 calls are enough.
 	redis.call('SET', KEYS[3], string.sub(ARGV[4] .. ' ' .. fence .. ' ' .. calls, 1, 16 * (#ARGV[4] + 18)), 'PX',
 		math.max(tonumber(left), 1))
+	write_details(ARGV[1], 0, fence, details and clock() .. details, left)
 	return {1, fence, left}
 end
 require_master(KEYS[1])

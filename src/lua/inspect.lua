@@ -2,6 +2,7 @@
 --
 -- KEYS  lock, fence, wait flag, holders; on a quorum node instead of holders
 -- ARGV  on a quorum: 1 run_id of this server
+--       last, optional: "details". An eighth value then has for each holder: the length of its record, a space, the record
 -- Answers {1, token, what is left of the lease in ms or -1, last fence or "", 1 if somebody waits, milliseconds}; or
 -- {0, "", 0, ...} if nobody holds the lock. The last value says for how long this node sits out. A reservation for a
 -- waiter is no holder. If permits are in use, the token is empty, and one more value has for each holder: what is left of
@@ -12,6 +13,16 @@
 --include lib/node_ready.lua
 --include lib/require_master.lua
 
+local records = ARGV[#ARGV] == 'details' and table.remove(ARGV) and {}
+
+local function add_record(token, weight, stamp)
+	if records then
+		--include lib/details.lua
+		local record = string.sub(read_details(string.gsub(token, '^minhold:', ''), weight, stamp) or '', 1, 512)
+		records[#records + 1] = #record .. ' ' .. record
+	end
+end
+
 -- list_holders(key): that value; "" if there are only invitations.
 local function list_holders(key)
 	local text, now = clock()
@@ -20,10 +31,12 @@ local function list_holders(key)
 	local tokens, permits, left = {}, {}, {}
 	for i = 1, #entries, 2 do
 		-- Only random tokens, which have 32 digits, hold more than one permit.
-		local token = string.match(entries[i], '^(' .. string.rep('%x', 32) .. '):%d+$') or entries[i]
+		local token = string.match(entries[i], '^(' .. string.rep('%x', 32) .. '):%d+$')
+			or string.match(entries[i], '^(minhold:%x+):%d+$') or entries[i]
 		if string.sub(token, 1, 1) ~= '~' and tonumber(entries[i + 1]) >= ms then
 			if not permits[token] then
 				tokens[#tokens + 1] = token
+				add_record(token, 1, entries[i + 1])
 			end
 			permits[token] = (permits[token] or 0) + 1
 			left[token] = entries[i + 1] - ms
@@ -56,6 +69,9 @@ if not holder or string.sub(holder, 1, 8) == 'handoff:' then
 end
 if KEYS[4] and not ARGV[1] and string.sub(holder, 1, 7) == 'shared:' then
 	local holders = list_holders(KEYS[4])
-	return {holders ~= '' and 1 or 0, '', redis.call('PTTL', KEYS[1]), fence, waiters, sits_out, holders}
+	return {holders ~= '' and 1 or 0, '', redis.call('PTTL', KEYS[1]), fence, waiters, sits_out, holders,
+		records and table.concat(records) or nil}
 end
-return {1, holder, redis.call('PTTL', KEYS[1]), fence, waiters, sits_out}
+add_record(holder, 0, fence)
+return {1, holder, redis.call('PTTL', KEYS[1]), fence, waiters, sits_out,
+	records and '' or nil, records and records[1] or nil}

@@ -7,6 +7,7 @@
 --       9 ... tokens of earlier sends of this call whose answers were lost
 -- Answers the fence as text; or {0, ms until something may change without a release, ticket or ""}.
 --include lib/version.lua
+--include lib/details_argument.lua
 --include lib/holders.lua
 --include lib/settle_fence.lua
 
@@ -19,6 +20,14 @@ local function grant()
 	fence, problem = settle_fence(fence_key, ARGV[3], now_text, set.err and set or stored)
 	if fence then
 		add_holder(ARGV[1], weight, ARGV[2])
+	end
+	if fence and (details or mode == 'attach') then
+		--include lib/details.lua
+		for i = 9, #ARGV do
+			write_details(ARGV[i], weight)
+		end
+		local stamp = weight > 0 and string.format('%.0f', ms + ARGV[2]) or fence
+		write_details(ARGV[1], weight, stamp, details and now_text .. details, ARGV[2])
 	end
 	return fence or problem
 end

@@ -2,7 +2,7 @@
 --
 -- KEYS  as for permit_acquire; or only lock and holders, while their slot moves to another node of a cluster. Then
 --       nobody is woken, and waiters find the free permits by themselves
--- ARGV  1 token   2 weight   3 limit
+-- ARGV  1 token   2 weight   3 limit   4 if present: also delete the details
 -- Answers 1: given back. {0, ""}: not ours.
 --include lib/version.lua
 --include lib/holders.lua
@@ -10,6 +10,10 @@
 drop_expired_holders()
 if not remove_holder(ARGV[1], tonumber(ARGV[2])) then
 	return {0, ''}
+end
+if ARGV[4] then
+	--include lib/details_key.lua
+	redis.pcall('DEL', details_key(ARGV[1], 1))
 end
 if state then
 	-- The lock key lasts as long as the longest lease that is left.

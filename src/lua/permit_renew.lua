@@ -1,7 +1,7 @@
 -- permit_renew: extends the lease of permits. It never shortens one.
 --
 -- KEYS  lock, holders
--- ARGV  1 token   2 lease in ms   3 weight
+-- ARGV  1 token   2 lease in ms   3 weight   4 if present: also renew the details
 -- Answers {1, what is left of the lease in ms}. {0}: the token holds no permit.
 --include lib/version.lua
 --include lib/clock.lua
@@ -28,9 +28,14 @@ if not extend(KEYS[1], ARGV[2]) then
 	replicate(KEYS[1])
 end
 redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', '(' .. ms)
+local stamp = ends
 ends = math.max(tonumber(ends), ms + ARGV[2])
 for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do
 	redis.call('ZADD', KEYS[2], ends, permit)
 end
 extend(KEYS[2], ARGV[2])
+if ARGV[4] then
+	--include lib/details.lua
+	write_details(ARGV[1], 1, string.format('%.0f', ends), read_details(ARGV[1], 1, stamp), ends - ms)
+end
 return {1, ends - ms}

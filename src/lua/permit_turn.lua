@@ -6,6 +6,7 @@
 --include lib/version.lua
 --include lib/admit.lua
 --include lib/new_fence.lua
+--include lib/details.lua
 
 local token, weight = ARGV[1], ARGV[4] == 'shared' and 1 or 0
 drop_expired_holders()
@@ -26,6 +27,11 @@ end
 local lease = math.max(tonumber(ARGV[2]), writes and redis.call('PTTL', lock) or reads_until - ms)
 remove_holder(token, 1)
 add_holder(token, weight, lease)
+local record = read_details(token, writes and 0 or 1, writes and stored or reads_until)
+if record then
+	write_details(token, writes and 0 or 1)
+	write_details(token, weight, weight > 0 and string.format('%.0f', ms + lease) or fence, record, lease)
+end
 if writes and weight == 1 and flag then
 	read_queue(0)
 	admit_readers()

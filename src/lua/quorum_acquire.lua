@@ -7,6 +7,7 @@
 --       {0, milliseconds}: held, with what is left of the lease; -1: the lock has no time to live
 --       {2, milliseconds}: this node sits out, for that long
 --include lib/version.lua
+--include lib/details_argument.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
 --include lib/grant_fence.lua
@@ -36,5 +37,9 @@ fence, problem = grant_fence(KEYS[2], ARGV[3], ARGV[4], time)
 if not fence then
 	take_back(KEYS[1], ARGV[1])
 	return problem
+end
+if details then
+	--include lib/details.lua
+	write_details(ARGV[1], 0, fence, string.format('%.0f', time) .. details, ARGV[2])
 end
 return {1, fence}

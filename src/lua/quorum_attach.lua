@@ -6,6 +6,8 @@
 --       {0}: the token does not hold the lock here
 --       {2, milliseconds}: this node sits out, for that long
 --include lib/version.lua
+--include lib/details_argument.lua
+--include lib/details.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
 --include lib/grant_fence.lua
@@ -33,4 +35,5 @@ if left < 0 then
 	redis.call('PEXPIRE', KEYS[1], ARGV[2])
 	left = ARGV[2]
 end
+write_details(ARGV[1], 0, fence, details and string.format('%.0f', time) .. details, left)
 return {1, fence, left}

@@ -9,6 +9,7 @@
 --       {0}: the token does not hold the lock here
 --       {2, milliseconds}: this node sits out, for that long
 --include lib/version.lua
+--include lib/details_argument.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
 --include lib/require_master.lua
@@ -31,4 +32,8 @@ if stored and #stored <= 16 and string.find(stored, '^[1-9]%d*$') and tonumber(s
 	return {1, stored, 0}
 end
 redis.call('SET', KEYS[2], ARGV[2], 'PX', ARGV[3])
+if details then
+	--include lib/details.lua
+	write_details(ARGV[1], 0, ARGV[2], string.format('%.0f', time) .. details, redis.call('PTTL', KEYS[1]))
+end
 return {1, ARGV[2], 1}

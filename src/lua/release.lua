@@ -7,6 +7,7 @@
 --         later acquisition. A random token is never used twice
 --       3 on a quorum, whose nodes may store different fences: another fence of the holder; or "smaller": every smaller
 --         fence is the holder's, too
+--       4 if present: also delete the details
 -- Answers
 --       1: given back. A number, because a table costs Redis a tenth of the script
 --       {0, stored fence or ""}: the token does not hold the lock
@@ -14,24 +15,20 @@
 -- The usual case comes before the functions, because creating a function costs nearly as much as a command.
 local ours = redis.call('GET', KEYS[1]) == ARGV[1]
 local fence = ARGV[2] or ''
-if ours and fence == '' and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then
+--include lib/compare_fence.lua
+if ours and ARGV[4] then
+	--include lib/helper_key.lua
+	redis.pcall('DEL', helper_key('details'))
+end
+if ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then
 	redis.call('DEL', KEYS[1])
 	return 1
 end
 
 --include lib/hand_over.lua
 
-if ours and fence ~= '' then
-	local stored = redis.pcall('GET', KEYS[2])
-	ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]
-		or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
-end
 if ours then
-	if KEYS[4] then
-		hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
-	else
-		redis.call('DEL', KEYS[1])
-	end
+	hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
 	return 1
 end
 --include lib/require_master.lua

@@ -1,12 +1,16 @@
--- renew: extends the lease, if the token holds the lock. It never shortens a lease, and touches only the lock key.
+-- renew: extends the lease, if the token holds the lock. It never shortens a lease, and declares only the lock key.
 --
 -- KEYS  lock
--- ARGV  1 token   2 lease in ms
+-- ARGV  1 token   2 lease in ms   3 if present: also renew the details
 -- Answers {1, what is left of the lease in ms}. {0}: the token does not hold the lock.
 --include lib/version.lua
 --include lib/extend.lua
 
 if redis.call('GET', KEYS[1]) == ARGV[1] then
+	if ARGV[3] then
+		--include lib/expire_details.lua
+		expire_details(math.max(redis.call('PTTL', KEYS[1]), tonumber(ARGV[2])))
+	end
 	if extend(KEYS[1], ARGV[2]) then
 		return {1, ARGV[2]}
 	end

@@ -64,10 +64,23 @@ bool php_redislock_read_wait(uint32_t argument, double wait, int64_t *wait_ms)
 	return true;
 }
 
+bool php_redislock_read_min_hold(uint32_t argument, double min_hold, int64_t *hold_ms)
+{
+	*hold_ms = 0;
+	if (php_redislock_refuse_bool(argument)) {
+		return false;
+	}
+	if (min_hold != 0 && !rl_clock_to_ms(min_hold, 0, RL_LEASE_MAX_SECONDS, hold_ms)) {
+		zend_argument_value_error(argument, "must be from 0 to %.1f seconds (31 days)", RL_LEASE_MAX_SECONDS);
+		return false;
+	}
+	return true;
+}
+
 bool php_redislock_read_callback(zend_execute_data *execute_data, php_redislock_callback *callback, int64_t *wait_ms)
 {
-	const uint32_t last = wait_ms == NULL ? 2 : 3;
-	double wait = 0, grace = 0;
+	const uint32_t grace_number = wait_ms == NULL ? 2 : 3, last = wait_ms == NULL ? 2 : 4;
+	double wait = 0, grace = 0, min_hold = 0;
 
 	ZEND_PARSE_PARAMETERS_START(1, last)
 		Z_PARAM_FUNC(callback->call, callback->cache)
@@ -76,17 +89,18 @@ bool php_redislock_read_callback(zend_execute_data *execute_data, php_redislock_
 			Z_PARAM_DOUBLE(wait)
 		}
 		Z_PARAM_DOUBLE(grace)
+		Z_PARAM_DOUBLE(min_hold)
 	ZEND_PARSE_PARAMETERS_END_EX(return false);
 
-	if ((wait_ms != NULL && !php_redislock_read_wait(2, wait, wait_ms)) || php_redislock_refuse_bool(last)) {
+	if ((wait_ms != NULL && !php_redislock_read_wait(2, wait, wait_ms)) || php_redislock_refuse_bool(grace_number)) {
 		return false;
 	}
 	if (!(grace >= 0 && (grace <= RL_WAIT_MAX_SECONDS || isinf(grace)))) {
-		zend_argument_value_error(last, "must be from 0 to %.0f seconds, or INF to never interrupt", RL_WAIT_MAX_SECONDS);
+		zend_argument_value_error(grace_number, "must be from 0 to %.0f seconds, or INF to never interrupt", RL_WAIT_MAX_SECONDS);
 		return false;
 	}
 	callback->grace = grace;
-	return true;
+	return php_redislock_read_min_hold(4, min_hold, &callback->hold_ms);
 }
 
 bool php_redislock_read_token(uint32_t argument, zend_string *token, size_t longest, rl_slice *slice)

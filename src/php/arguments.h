@@ -15,10 +15,13 @@ bool php_redislock_read_renew_for(uint32_t argument, double renew_for, double tt
 
 bool php_redislock_read_wait(uint32_t argument, double wait, int64_t *wait_ms);
 
+bool php_redislock_read_min_hold(uint32_t argument, double min_hold, int64_t *hold_ms);
+
 typedef struct php_redislock_callback {
 	zend_fcall_info call;
 	zend_fcall_info_cache cache;
 	double grace;   /* seconds; infinite: never interrupt */
+	int64_t hold_ms;
 } php_redislock_callback;
 
 /* All arguments of synchronized(), or of guard() if wait_ms is NULL. False: an error was thrown. */

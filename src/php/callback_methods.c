@@ -53,7 +53,7 @@ static const char *explain_loss(const php_redislock_lock *lock)
 }
 
 /* After the callback returned: gives the lock back, and throws if it was not ours all the time. */
-static void release_after(php_redislock_lock *lock, zval *result)
+static void release_after(php_redislock_lock *lock, int64_t hold_ms, zval *result)
 {
 	const rl_client *client = lock->client;
 	int64_t valid_until;
@@ -76,6 +76,7 @@ static void release_after(php_redislock_lock *lock, zval *result)
 		}
 		return;
 	}
+	rl_lock_set_min_hold(&lock->core, 1, client, hold_ms);
 	status = rl_lock_release(&lock->core, client, &error);
 	stop_holding(lock);
 	if (status == RL_OK || EG(exception) != NULL) {
@@ -142,7 +143,7 @@ static void synchronize(INTERNAL_FUNCTION_PARAMETERS, bool shared)
 			release_quietly(lock);
 		}
 	} else {
-		release_after(lock, return_value);
+		release_after(lock, callback.hold_ms, return_value);
 	}
 	lock->busy = false;
 }

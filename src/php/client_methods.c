@@ -3,6 +3,7 @@
 
 #include "../core/topology/rl_quorum.h"
 #include "arguments.h"
+#include "details.h"
 #include "exceptions.h"
 #include "lock_object.h"
 #include "lock_set.h"
@@ -25,6 +26,8 @@ static bool make_keys(const rl_client *client, zend_string *name, rl_keys *keys)
 	rl_error error;
 
 	if (rl_keys_make(keys, client->prefix, rl_slice_make(ZSTR_VAL(name), ZSTR_LEN(name)), &error) == RL_OK) {
+		/* The holder is elsewhere, and may have stored some. */
+		keys->has_details = true;
 		return true;
 	}
 	php_redislock_refuse_argument(1, &error);
@@ -47,23 +50,27 @@ PHP_METHOD(RedisLock_Client, lock)
 	rl_client *client;
 	zend_string *name;
 	double ttl = PHP_REDISLOCK_DEFAULT_TTL, renew_for = 0;
+	zval *given_label = NULL;
+	zend_string *label;
 	bool auto_release = true;
 	int64_t keep_us;
 
-	ZEND_PARSE_PARAMETERS_START(1, 4)
+	ZEND_PARSE_PARAMETERS_START(1, 5)
 		Z_PARAM_STR(name)
 		Z_PARAM_OPTIONAL
 		Z_PARAM_DOUBLE(ttl)
 		Z_PARAM_BOOL(auto_release)
 		Z_PARAM_DOUBLE(renew_for)
+		Z_PARAM_ZVAL(given_label)
 	ZEND_PARSE_PARAMETERS_END();
 
 	client = get_client(ZEND_THIS);
-	if (client == NULL || !php_redislock_read_renew_for(4, renew_for, ttl, &keep_us)) {
+	if (client == NULL || !php_redislock_read_renew_for(4, renew_for, ttl, &keep_us)
+			|| !php_redislock_read_label(5, given_label, keep_us > 0, &label)) {
 		RETURN_THROWS();
 	}
 	object_init_ex(return_value, redislock_ce_lock);
-	if (!php_redislock_lock_construct(Z_OBJ_P(return_value), name, ttl, 2, client, auto_release, keep_us)) {
+	if (!php_redislock_lock_construct(Z_OBJ_P(return_value), name, ttl, 2, client, auto_release, keep_us, label)) {
 		zval_ptr_dtor(return_value);
 		ZVAL_NULL(return_value);
 		RETURN_THROWS();
@@ -73,23 +80,27 @@ PHP_METHOD(RedisLock_Client, lock)
 PHP_METHOD(RedisLock_Client, locks)
 {
 	double ttl = PHP_REDISLOCK_DEFAULT_TTL, renew_for = 0;
+	zval *given_label = NULL;
+	zend_string *label;
 	rl_client *client;
 	HashTable *names;
 	int64_t lease_ms, keep_us;
 
-	ZEND_PARSE_PARAMETERS_START(1, 3)
+	ZEND_PARSE_PARAMETERS_START(1, 4)
 		Z_PARAM_ARRAY_HT(names)
 		Z_PARAM_OPTIONAL
 		Z_PARAM_DOUBLE(ttl)
 		Z_PARAM_DOUBLE(renew_for)
+		Z_PARAM_ZVAL(given_label)
 	ZEND_PARSE_PARAMETERS_END();
 
 	client = get_client(ZEND_THIS);
 	if (client == NULL || !php_redislock_read_ttl(2, ttl, client, &lease_ms)
-			|| !php_redislock_read_renew_for(3, renew_for, ttl, &keep_us)) {
+			|| !php_redislock_read_renew_for(3, renew_for, ttl, &keep_us)
+			|| !php_redislock_read_label(4, given_label, keep_us > 0, &label)) {
 		RETURN_THROWS();
 	}
-	if (!php_redislock_lock_set_make(return_value, names, lease_ms, keep_us, client)) {
+	if (!php_redislock_lock_set_make(return_value, names, lease_ms, keep_us, label, client)) {
 		zval_ptr_dtor(return_value);
 		ZVAL_NULL(return_value);
 		RETURN_THROWS();
@@ -186,8 +197,23 @@ PHP_METHOD(RedisLock_Client, forceRelease)
 	rl_keys_free(&keys);
 }
 
+/* records: what is left of rl_inspection.details; NULL: the caller did not ask for them. */
+static void add_details(zval *holder, rl_slice token, rl_slice *records)
+{
+	zval details;
+
+	if (records != NULL) {
+		ZVAL_NULL(&details);
+		if (token.length > 0) {
+			php_redislock_details_take(&details, records);
+		}
+		add_assoc_zval(holder, "details", &details);
+		add_assoc_bool(holder, "minHold", rl_slice_begins_with(token, "minhold:"));
+	}
+}
+
 /* See rl_inspection.holders. */
-static void list_holders(zval *list, const rl_buffer *holders)
+static void list_holders(zval *list, const rl_buffer *holders, rl_slice *records)
 {
 	char *at = holders->data;
 
@@ -202,13 +228,15 @@ static void list_holders(zval *list, const rl_buffer *holders)
 		add_assoc_stringl(&holder, "token", at + 1, length);
 		add_assoc_double(&holder, "remaining", remaining);
 		add_assoc_long(&holder, "permits", permits);
+		add_details(&holder, rl_slice_make(at + 1, length), records);
 		add_next_index_zval(list, &holder);
 		at += 1 + length;
 	}
 }
 
-static void return_inspection(zval *return_value, const rl_client *client, const rl_inspection *inspection)
+static void return_inspection(zval *return_value, const rl_client *client, const rl_inspection *inspection, bool details)
 {
+	rl_slice records = rl_slice_make(inspection->details.data, inspection->details.length);
 	const bool shared = inspection->holders.length > 0;
 
 	array_init(return_value);
@@ -231,10 +259,11 @@ static void return_inspection(zval *return_value, const rl_client *client, const
 		add_assoc_null(return_value, "fence");
 	}
 	add_assoc_bool(return_value, "waiters", inspection->waiters);
+	add_details(return_value, rl_slice_make(inspection->token.data, inspection->token.length), details ? &records : NULL);
 	if (shared) {
 		zval holders;
 
-		list_holders(&holders, &inspection->holders);
+		list_holders(&holders, &inspection->holders, details ? &records : NULL);
 		add_assoc_zval(return_value, "holders", &holders);
 	}
 	if (client->nodes != NULL) {
@@ -259,12 +288,15 @@ PHP_METHOD(RedisLock_Client, inspect)
 	const rl_client *client;
 	rl_inspection inspection;
 	zend_string *name;
+	bool details = false;
 	rl_status status;
 	rl_keys keys;
 	rl_error error;
 
-	ZEND_PARSE_PARAMETERS_START(1, 1)
+	ZEND_PARSE_PARAMETERS_START(1, 2)
 		Z_PARAM_STR(name)
+		Z_PARAM_OPTIONAL
+		Z_PARAM_BOOL(details)
 	ZEND_PARSE_PARAMETERS_END();
 
 	client = get_client(ZEND_THIS);
@@ -276,14 +308,16 @@ PHP_METHOD(RedisLock_Client, inspect)
 		php_redislock_throw(NULL, &(rl_error) {.status = RL_SYSTEM, .message = "out of memory"});
 		RETURN_THROWS();
 	}
+	keys.has_details = details;
 	status = rl_inspect(client, &keys, &inspection, &error);
 	if (status == RL_OK) {
-		return_inspection(return_value, client, &inspection);
+		return_inspection(return_value, client, &inspection, details);
 	} else {
 		error.status = status;
 		php_redislock_throw(client, &error);
 	}
 	rl_buffer_free(&inspection.token);
 	rl_buffer_free(&inspection.holders);
+	rl_buffer_free(&inspection.details);
 	rl_keys_free(&keys);
 }

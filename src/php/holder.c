@@ -3,6 +3,7 @@
 #include "../core/base/rl_clock.h"
 #include "../core/keeper/rl_keeper.h"
 #include "../core/lock/rl_lock_calls.h"
+#include "details.h"
 #include "exceptions.h"
 #include "interrupt.h"
 #include "safe_point.h"
@@ -40,8 +41,41 @@ static void abandon(php_redislock_holder *holder)
 	}
 }
 
-bool php_redislock_holder_prepare(const php_redislock_holder *holder, rl_error *error)
+void php_redislock_holder_free(php_redislock_holder *holder)
 {
+	if (holder->label != NULL) {
+		zend_string_release(holder->label);
+	}
+	if (holder->details != NULL) {
+		zend_string_release(holder->details);
+	}
+}
+
+/* Once per process: a forked child must not store its parent's process id. */
+static void describe(php_redislock_holder *holder)
+{
+	const int process = rl_runtime_process(holder->client->runtime);
+
+	if (holder->details != NULL) {
+		if (holder->details_process == process) {
+			return;
+		}
+		zend_string_release(holder->details);
+		holder->details = NULL;
+	}
+	holder->details = php_redislock_details_encode(holder->label);
+	holder->details_process = process;
+	for (int i = 0; i < holder->count; i++) {
+		holder->locks[i].details = rl_slice_make(ZSTR_VAL(holder->details), ZSTR_LEN(holder->details));
+		holder->locks[i].keys.has_details = true;
+	}
+}
+
+bool php_redislock_holder_prepare(php_redislock_holder *holder, rl_error *error)
+{
+	if (holder->label != NULL) {
+		describe(holder);
+	}
 	if (holder->keep_us == 0) {
 		return true;
 	}

@@ -11,6 +11,10 @@ typedef struct php_redislock_holder {
 	int count;
 	rl_client *client;
 
+	zend_string *label;   /* NULL: no details are stored */
+	zend_string *details; /* the locks borrow it; NULL before the first acquisition */
+	int details_process;  /* the process that it describes */
+
 	int64_t keep_us;      /* for how long the leases are renewed in the background; 0: they are not */
 	int64_t keep_until;   /* the end of that, in the present ownership */
 	int64_t impatient_at; /* see php_redislock_must_finish(); 0: no report is postponed */
@@ -21,8 +25,16 @@ typedef struct php_redislock_holder {
 	bool interrupted;     /* one was thrown between two opcodes */
 } php_redislock_holder;
 
-/* Starts the renewal thread if it will be needed. Called before anything is sent. False: `error` says why not. */
-bool php_redislock_holder_prepare(const php_redislock_holder *holder, rl_error *error);
+/* The label is borrowed, and may be NULL. */
+static inline void php_redislock_holder_set_label(php_redislock_holder *holder, zend_string *label)
+{
+	holder->label = label == NULL ? NULL : zend_string_copy(label);
+}
+
+void php_redislock_holder_free(php_redislock_holder *holder);
+
+/* Readies the details and the renewal thread, if needed, before anything is sent. False: `error` says why not. */
+bool php_redislock_holder_prepare(php_redislock_holder *holder, rl_error *error);
 
 /* Gives the renewal thread a fresh credential, if it needs one. False: the login callable has thrown. */
 bool php_redislock_holder_log_in(const php_redislock_holder *holder, rl_error *error);

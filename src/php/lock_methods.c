@@ -6,6 +6,7 @@
 
 #include "../core/base/rl_clock.h"
 #include "arguments.h"
+#include "details.h"
 #include "exceptions.h"
 #include "grant.h"
 
@@ -16,20 +17,25 @@ PHP_METHOD(RedisLock, __construct)
 	php_redislock_lock *lock = php_redislock_lock_from(Z_OBJ_P(ZEND_THIS));
 	zend_object *client = NULL;
 	rl_client *core = NULL;
-	zend_string *name;
+	zend_string *name, *label;
+	zval *given_label = NULL;
 	double ttl = PHP_REDISLOCK_DEFAULT_TTL, renew_for = 0;
 	bool auto_release = true;
 	int64_t keep_us;
 
-	ZEND_PARSE_PARAMETERS_START(1, 5)
+	ZEND_PARSE_PARAMETERS_START(1, 6)
 		Z_PARAM_STR(name)
 		Z_PARAM_OPTIONAL
 		Z_PARAM_DOUBLE(ttl)
 		Z_PARAM_OBJ_OF_CLASS_OR_NULL(client, redislock_ce_client)
 		Z_PARAM_BOOL(auto_release)
 		Z_PARAM_DOUBLE(renew_for)
+		Z_PARAM_ZVAL(given_label)
 	ZEND_PARSE_PARAMETERS_END();
 
+	if (!php_redislock_read_label(6, given_label, renew_for != 0, &label)) {
+		RETURN_THROWS();
+	}
 	if (lock->client != NULL) {
 		zend_throw_error(redislock_ce_error, "This RedisLock is constructed already");
 		RETURN_THROWS();
@@ -42,7 +48,7 @@ PHP_METHOD(RedisLock, __construct)
 		}
 	}
 	if (php_redislock_read_renew_for(5, renew_for, ttl, &keep_us)) {
-		php_redislock_lock_construct(Z_OBJ_P(ZEND_THIS), name, ttl, 2, core, auto_release, keep_us);
+		php_redislock_lock_construct(Z_OBJ_P(ZEND_THIS), name, ttl, 2, core, auto_release, keep_us, label);
 	}
 }
 
@@ -258,17 +264,26 @@ PHP_METHOD(RedisLock, release)
 {
 	php_redislock_lock *lock;
 	bool confirm = true;
+	double min_hold = 0;
+	int64_t hold_ms = 0;
 	rl_status status;
 	rl_error error;
 
-	ZEND_PARSE_PARAMETERS_START(0, 1)
+	ZEND_PARSE_PARAMETERS_START(0, 2)
 		Z_PARAM_OPTIONAL
 		Z_PARAM_BOOL(confirm)
+		Z_PARAM_DOUBLE(min_hold)
 	ZEND_PARSE_PARAMETERS_END();
 
+	if (ZEND_NUM_ARGS() > 1 && !php_redislock_read_min_hold(2, min_hold, &hold_ms)) {
+		RETURN_THROWS();
+	}
 	lock = php_redislock_begin(ZEND_THIS);
 	if (lock == NULL) {
 		RETURN_THROWS();
+	}
+	if (hold_ms > 0 || lock->core.keys.hold_ms > 0) {
+		rl_lock_set_min_hold(&lock->core, 1, lock->client, hold_ms);
 	}
 	if (!confirm && rl_lock_release_unconfirmed(&lock->core, lock->client)) {
 		status = RL_OK;

@@ -35,6 +35,7 @@ static void free_object(zend_object *object)
 		rl_lock_abandon(&lock->core, lock->client);
 	}
 	rl_lock_free(&lock->core);
+	php_redislock_holder_free(&lock->holder);
 	rl_client_release(lock->client);
 	if (lock->login != NULL) {
 		OBJ_RELEASE(lock->login);
@@ -107,7 +108,7 @@ static bool init_core(php_redislock_lock *lock, rl_slice prefix, zend_string *na
 }
 
 bool php_redislock_lock_construct(zend_object *object, zend_string *name, double ttl, uint32_t ttl_number,
-	rl_client *client, bool auto_release, int64_t keep_us)
+	rl_client *client, bool auto_release, int64_t keep_us, zend_string *label)
 {
 	php_redislock_lock *lock = php_redislock_lock_from(object);
 	int64_t lease_ms;
@@ -127,6 +128,7 @@ bool php_redislock_lock_construct(zend_object *object, zend_string *name, double
 	lock->holder = (php_redislock_holder) {
 		.locks = &lock->core, .count = 1, .client = client, .keep_us = keep_us, .given_up = true
 	};
+	php_redislock_holder_set_label(&lock->holder, label);
 	lock->core.account.group = rl_stats_find_group(php_redislock_stats, rl_slice_make(ZSTR_VAL(name), ZSTR_LEN(name)));
 	lock->client = rl_client_retain(client);
 	lock->login = client->login;

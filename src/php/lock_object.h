@@ -32,7 +32,7 @@ void php_redislock_lock_init(void);
  * rl_keeper_keep(), 0: not. False: an exception was thrown.
  */
 bool php_redislock_lock_construct(zend_object *object, zend_string *name, double ttl, uint32_t ttl_number,
-	rl_client *client, bool auto_release, int64_t keep_us);
+	rl_client *client, bool auto_release, int64_t keep_us, zend_string *label);
 
 /* The locks of a LockSet, their number and client. The client is NULL if the constructor has not run. */
 typedef const rl_lock *(*php_redislock_locks_of)(zend_object *set, const rl_client **client, int *count);

@@ -64,6 +64,7 @@ static void free_object(zend_object *object)
 	if (set->core.locks != NULL) {
 		efree(set->core.locks);
 	}
+	php_redislock_holder_free(&set->holder);
 	rl_client_release(set->client);
 	if (set->login != NULL) {
 		OBJ_RELEASE(set->login);
@@ -154,7 +155,8 @@ static bool add(lock_set *set, zval *name, int64_t lease_ms)
 	return true;
 }
 
-bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_ms, int64_t keep_us, rl_client *client)
+bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_ms, int64_t keep_us, zend_string *label,
+	rl_client *client)
 {
 	const uint32_t count = zend_hash_num_elements(names);
 	lock_set *set;
@@ -184,6 +186,7 @@ bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_m
 	set->holder = (php_redislock_holder) {
 		.locks = set->core.locks, .count = set->core.count, .client = client, .keep_us = keep_us, .given_up = true
 	};
+	php_redislock_holder_set_label(&set->holder, label);
 	return true;
 }
 
@@ -296,15 +299,20 @@ PHP_METHOD(RedisLock_LockSet, renew)
 PHP_METHOD(RedisLock_LockSet, release)
 {
 	lock_set *set;
+	double min_hold = 0;
+	int64_t hold_ms;
 	rl_status status;
 	rl_error error;
 
-	ZEND_PARSE_PARAMETERS_NONE();
+	ZEND_PARSE_PARAMETERS_START(0, 1)
+		Z_PARAM_OPTIONAL
+		Z_PARAM_DOUBLE(min_hold)
+	ZEND_PARSE_PARAMETERS_END();
 
-	set = begin(ZEND_THIS);
-	if (set == NULL) {
+	if (!php_redislock_read_min_hold(1, min_hold, &hold_ms) || (set = begin(ZEND_THIS)) == NULL) {
 		RETURN_THROWS();
 	}
+	rl_lock_set_min_hold(set->core.locks, set->core.count, set->client, hold_ms);
 	status = rl_lock_set_release(&set->core, set->client, &error);
 	if (status == RL_OK || status == RL_NO) {
 		set->holder.given_up = true;
@@ -372,6 +380,9 @@ PHP_METHOD(RedisLock_LockSet, synchronized)
 	}
 	set->busy = true;
 	was_held = rl_lock_set_remaining(&set->core, set->client) > 0;
+	if (was_held && EG(exception) == NULL) {
+		rl_lock_set_min_hold(set->core.locks, set->core.count, set->client, callback.hold_ms);
+	}
 	if (rl_lock_set_release(&set->core, set->client, &error) == RL_NO) {
 		was_held = false;
 	}

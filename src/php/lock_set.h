@@ -9,6 +9,7 @@
 void php_redislock_lock_set_init(void);
 
 /* A new object for these names: the first argument of Client::locks(). client is borrowed. False: an exception was thrown. */
-bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_ms, int64_t keep_us, rl_client *client);
+bool php_redislock_lock_set_make(zval *object, HashTable *names, int64_t lease_ms, int64_t keep_us, zend_string *label,
+	rl_client *client);
 
 #endif

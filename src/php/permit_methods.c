@@ -2,6 +2,7 @@
 #include "lock_object.h"
 
 #include "arguments.h"
+#include "details.h"
 #include "exceptions.h"
 
 #include "zend_exceptions.h"
@@ -99,7 +100,8 @@ PHP_METHOD(RedisLock, downgrade)
 
 /* The arguments of the constructor and of Client::semaphore(). The number of the one behind $weight says which it is. */
 typedef struct semaphore_arguments {
-	zend_string *name;
+	zend_string *name, *label;
+	zval *given_label;
 	zend_long limit, weight;
 	double ttl, renew_for;
 	bool auto_release;
@@ -124,7 +126,8 @@ static void construct(zend_object *object, const semaphore_arguments *arguments,
 	} else if (arguments->weight < 1 || arguments->weight > arguments->limit) {
 		zend_argument_value_error(4, "must be from 1 to the limit (" ZEND_LONG_FMT ")", arguments->limit);
 	} else if (php_redislock_read_renew_for(arguments->renew_for_number, arguments->renew_for, arguments->ttl, &keep_us)
-			&& php_redislock_lock_construct(object, arguments->name, arguments->ttl, 3, client, arguments->auto_release, keep_us)
+			&& php_redislock_lock_construct(object, arguments->name, arguments->ttl, 3, client, arguments->auto_release, keep_us,
+				arguments->label)
 			&& !rl_keys_set_permits(&lock->core.keys, (int) arguments->weight, (int) arguments->limit)) {
 		php_redislock_throw(NULL, &(rl_error) {.status = RL_SYSTEM, .message = "out of memory"});
 	}
@@ -137,7 +140,7 @@ PHP_METHOD(RedisLock_Semaphore, __construct)
 	};
 	zend_object *client = NULL;
 
-	ZEND_PARSE_PARAMETERS_START(2, 7)
+	ZEND_PARSE_PARAMETERS_START(2, 8)
 		Z_PARAM_STR(arguments.name)
 		Z_PARAM_LONG(arguments.limit)
 		Z_PARAM_OPTIONAL
@@ -146,8 +149,12 @@ PHP_METHOD(RedisLock_Semaphore, __construct)
 		Z_PARAM_OBJ_OF_CLASS_OR_NULL(client, redislock_ce_client)
 		Z_PARAM_BOOL(arguments.auto_release)
 		Z_PARAM_DOUBLE(arguments.renew_for)
+		Z_PARAM_ZVAL(arguments.given_label)
 	ZEND_PARSE_PARAMETERS_END();
 
+	if (!php_redislock_read_label(8, arguments.given_label, arguments.renew_for != 0, &arguments.label)) {
+		RETURN_THROWS();
+	}
 	if (php_redislock_lock_from(Z_OBJ_P(ZEND_THIS))->client != NULL) {
 		zend_throw_error(redislock_ce_error, "This RedisLock\\Semaphore is constructed already");
 		RETURN_THROWS();
@@ -166,7 +173,7 @@ PHP_METHOD(RedisLock_Client, semaphore)
 	};
 	rl_client *client = php_redislock_client_from(Z_OBJ_P(ZEND_THIS))->core;
 
-	ZEND_PARSE_PARAMETERS_START(2, 6)
+	ZEND_PARSE_PARAMETERS_START(2, 7)
 		Z_PARAM_STR(arguments.name)
 		Z_PARAM_LONG(arguments.limit)
 		Z_PARAM_OPTIONAL
@@ -174,10 +181,14 @@ PHP_METHOD(RedisLock_Client, semaphore)
 		Z_PARAM_LONG(arguments.weight)
 		Z_PARAM_BOOL(arguments.auto_release)
 		Z_PARAM_DOUBLE(arguments.renew_for)
+		Z_PARAM_ZVAL(arguments.given_label)
 	ZEND_PARSE_PARAMETERS_END();
 
 	if (client == NULL) {
 		zend_throw_error(redislock_ce_error, "This RedisLock\\Client was not constructed");
+		RETURN_THROWS();
+	}
+	if (!php_redislock_read_label(7, arguments.given_label, arguments.renew_for != 0, &arguments.label)) {
 		RETURN_THROWS();
 	}
 	object_init_ex(return_value, redislock_ce_semaphore);

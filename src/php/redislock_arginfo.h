@@ -1,5 +1,5 @@
 /* This is a generated file, edit the .stub.php file instead.
- * Stub hash: 394e9f23e3d3935cbdab6528716598255315f77b */
+ * Stub hash: 3596e9f595d1ff1e8e50eb948b603edc1d8ef2e8 */
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock___construct, 0, 0, 1)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
@@ -7,6 +7,7 @@ ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock___construct, 0, 0, 1)
 	ZEND_ARG_OBJ_INFO_WITH_DEFAULT_VALUE(0, client, RedisLock\\Client, 1, "null")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, autoRelease, _IS_BOOL, 0, "true")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_MASK(0, label, MAY_BE_STRING|MAY_BE_FALSE|MAY_BE_NULL, "null")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_acquire, 0, 0, IS_LONG, 1)
@@ -26,6 +27,7 @@ ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_synchronizedRead
 	ZEND_ARG_TYPE_INFO(0, callback, IS_CALLABLE, 0)
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, wait, IS_DOUBLE, 0, "0.0")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, grace, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, minHold, IS_DOUBLE, 0, "0.0")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_upgrade, 0, 0, IS_LONG, 1)
@@ -39,6 +41,7 @@ ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_release, 0, 0, _IS_BOOL, 0)
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, confirm, _IS_BOOL, 0, "true")
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, minHold, IS_DOUBLE, 0, "0.0")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_isHeld, 0, 0, _IS_BOOL, 0)
@@ -82,7 +85,9 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Mutex_renew arginfo_class_RedisLock_renew
 
-#define arginfo_class_RedisLock_Mutex_release arginfo_class_RedisLock_release
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Mutex_release, 0, 0, _IS_BOOL, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, confirm, _IS_BOOL, 0, "true")
+ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Mutex_isHeld arginfo_class_RedisLock_isHeld
 
@@ -102,6 +107,8 @@ ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Mutex_guard, 0, 
 ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Mutex_detach arginfo_class_RedisLock_detach
+
+#define arginfo_class_RedisLock_GuardedMutex_release arginfo_class_RedisLock_release
 
 #define arginfo_class_RedisLock_GuardedMutex_synchronized arginfo_class_RedisLock_synchronizedRead
 
@@ -127,7 +134,9 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_MutexSet_renew arginfo_class_RedisLock_renew
 
-#define arginfo_class_RedisLock_MutexSet_release arginfo_class_RedisLock_isHeld
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_MutexSet_release, 0, 0, _IS_BOOL, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, minHold, IS_DOUBLE, 0, "0.0")
+ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_MutexSet_isHeld arginfo_class_RedisLock_isHeld
 
@@ -151,6 +160,7 @@ ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock_Semaphore___construct, 0, 0, 2)
 	ZEND_ARG_OBJ_INFO_WITH_DEFAULT_VALUE(0, client, RedisLock\\Client, 1, "null")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, autoRelease, _IS_BOOL, 0, "true")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_MASK(0, label, MAY_BE_STRING|MAY_BE_FALSE|MAY_BE_NULL, "null")
 ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Semaphore_acquire arginfo_class_RedisLock_acquire
@@ -188,7 +198,7 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_LockSet_renew arginfo_class_RedisLock_renew
 
-#define arginfo_class_RedisLock_LockSet_release arginfo_class_RedisLock_isHeld
+#define arginfo_class_RedisLock_LockSet_release arginfo_class_RedisLock_MutexSet_release
 
 #define arginfo_class_RedisLock_LockSet_isHeld arginfo_class_RedisLock_isHeld
 
@@ -235,6 +245,7 @@ ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_LockProvider_lock
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, ttl, IS_DOUBLE, 0, "30.0")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, autoRelease, _IS_BOOL, 0, "true")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_MASK(0, label, MAY_BE_STRING|MAY_BE_FALSE|MAY_BE_NULL, "null")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_LockProvider_semaphore, 0, 2, RedisLock\\CountingSemaphore, 0)
@@ -244,12 +255,19 @@ ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_LockProvider_sema
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, weight, IS_LONG, 0, "1")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, autoRelease, _IS_BOOL, 0, "true")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_MASK(0, label, MAY_BE_STRING|MAY_BE_FALSE|MAY_BE_NULL, "null")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_LockProvider_locks, 0, 1, RedisLock\\MutexSet, 0)
 	ZEND_ARG_TYPE_INFO(0, names, IS_ARRAY, 0)
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, ttl, IS_DOUBLE, 0, "30.0")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_MASK(0, label, MAY_BE_STRING|MAY_BE_FALSE|MAY_BE_NULL, "null")
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_LockProvider_inspect, 0, 1, IS_ARRAY, 0)
+	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
+	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, details, _IS_BOOL, 0, "false")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock_Client___construct, 0, 0, 0)
@@ -267,6 +285,7 @@ ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_Client_lock, 0, 1
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, ttl, IS_DOUBLE, 0, "30.0")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, autoRelease, _IS_BOOL, 0, "true")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_MASK(0, label, MAY_BE_STRING|MAY_BE_FALSE|MAY_BE_NULL, "null")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_Client_semaphore, 0, 2, RedisLock\\Semaphore, 0)
@@ -276,12 +295,14 @@ ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_Client_semaphore,
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, weight, IS_LONG, 0, "1")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, autoRelease, _IS_BOOL, 0, "true")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_MASK(0, label, MAY_BE_STRING|MAY_BE_FALSE|MAY_BE_NULL, "null")
 ZEND_END_ARG_INFO()
 
 ZEND_BEGIN_ARG_WITH_RETURN_OBJ_INFO_EX(arginfo_class_RedisLock_Client_locks, 0, 1, RedisLock\\LockSet, 0)
 	ZEND_ARG_TYPE_INFO(0, names, IS_ARRAY, 0)
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, ttl, IS_DOUBLE, 0, "30.0")
 	ZEND_ARG_TYPE_INFO_WITH_DEFAULT_VALUE(0, renewFor, IS_DOUBLE, 0, "0.0")
+	ZEND_ARG_TYPE_MASK(0, label, MAY_BE_STRING|MAY_BE_FALSE|MAY_BE_NULL, "null")
 ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Client_release arginfo_class_RedisLock_MutexFactory_release
@@ -292,7 +313,7 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Client_forceRelease arginfo_class_RedisLock_MutexFactory_forceRelease
 
-#define arginfo_class_RedisLock_Client_inspect arginfo_class_RedisLock_MutexFactory_inspect
+#define arginfo_class_RedisLock_Client_inspect arginfo_class_RedisLock_LockProvider_inspect
 
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Internal_servers, 0, 1, IS_ARRAY, 0)
 	ZEND_ARG_OBJ_INFO(0, client, RedisLock\\Client, 0)
@@ -420,6 +441,7 @@ static const zend_function_entry class_RedisLock_Mutex_methods[] = {
 };
 
 static const zend_function_entry class_RedisLock_GuardedMutex_methods[] = {
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, release, arginfo_class_RedisLock_GuardedMutex_release, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, synchronized, arginfo_class_RedisLock_GuardedMutex_synchronized, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, guard, arginfo_class_RedisLock_GuardedMutex_guard, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_GuardedMutex, assertHeld, arginfo_class_RedisLock_GuardedMutex_assertHeld, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
@@ -497,6 +519,7 @@ static const zend_function_entry class_RedisLock_LockProvider_methods[] = {
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_LockProvider, lock, arginfo_class_RedisLock_LockProvider_lock, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_LockProvider, semaphore, arginfo_class_RedisLock_LockProvider_semaphore, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_LockProvider, locks, arginfo_class_RedisLock_LockProvider_locks, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_LockProvider, inspect, arginfo_class_RedisLock_LockProvider_inspect, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_FE_END
 };
 

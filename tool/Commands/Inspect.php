@@ -7,6 +7,7 @@ use RedisLock\Tool\Arguments;
 use RedisLock\Tool\Command;
 use RedisLock\Tool\Context;
 use RedisLock\Tool\ExitCode;
+use RedisLock\Tool\HolderDetails;
 use RedisLock\Tool\Option;
 use RedisLock\Tool\Text;
 
@@ -31,6 +32,7 @@ final class Inspect extends Command
 	{
 		return <<<'TEXT'
 			Shows one lock as the master has it. On a quorum it also shows which node did not answer, and why.
+			It shows the host, process id and label of each holder that stored them.
 			--token shows the token of the holder. It is a secret: with it anybody can release the lock.
 			TEXT;
 	}
@@ -51,7 +53,8 @@ final class Inspect extends Command
 	public function run(Arguments $arguments, Context $context): int
 	{
 		$name = Text::parse($arguments->take(1, 1, 'inspect ' . $this->usage())[0]);
-		$seen = $context->client()->inspect($name);
+		$client = $context->client();
+		$seen = $client instanceof \RedisLock\LockProvider ? $client->inspect($name, details: true) : $client->inspect($name);
 		if ($arguments->has('test')) {
 			return $seen['held'] ? ExitCode::OK : ExitCode::NO;
 		}
@@ -70,12 +73,14 @@ final class Inspect extends Command
 		foreach ($seen['holders'] ?? [] as $holder) {
 			$out->line('holder     ' . Text::owner($holder['token']) . ", $holder[permits] permit" . ($holder['permits'] === 1 ? '' : 's')
 				. ', ' . Text::duration($holder['remaining']) . ' left' . ($arguments->has('token') ? ', token ' . Text::printable($holder['token']) : ''));
+			array_map(fn (string $line) => $out->line("           $line"), self::details($holder));
 		}
 		if (isset($seen['token'])) {
 			$out->line('owner      ' . Text::owner($seen['token']));
 			if ($arguments->has('token')) {
 				$out->line('token      ' . Text::printable($seen['token']));
 			}
+			array_map(fn (string $line) => $out->line($line), self::details($seen));
 			$out->line('lease      ' . (is_infinite($seen['remaining'])
 				? $paint('without end: another program created it, and only its holder can release it', 'red')
 				: Text::duration($seen['remaining']) . ' left'));
@@ -99,10 +104,10 @@ final class Inspect extends Command
 	private static function withoutToken(array $seen, bool $token): array
 	{
 		$endless = is_float($seen['remaining'] ?? null) && is_infinite($seen['remaining']);
-		$shown = ['owner' => isset($seen['token']) ? Text::owner($seen['token']) : null, 'endless' => $endless] + $seen;
+		$shown = ['owner' => isset($seen['token']) ? Text::owner($seen['token']) : null, 'endless' => $endless] + self::withoutEmptyDetails($seen);
 		$shown['remaining'] = $endless ? null : $seen['remaining'] ?? null;
 		foreach ($seen['holders'] ?? [] as $i => $holder) {
-			$shown['holders'][$i] = ['owner' => Text::owner($holder['token'])] + $holder;
+			$shown['holders'][$i] = ['owner' => Text::owner($holder['token'])] + self::withoutEmptyDetails($holder);
 			if (!$token) {
 				unset($shown['holders'][$i]['token']);
 			}
@@ -111,6 +116,21 @@ final class Inspect extends Command
 			unset($shown['token']);
 		}
 		return $shown;
+	}
+
+	/** @param array<string, mixed> $holder @return list<string> */
+	private static function details(array $holder): array
+	{
+		return [
+			...(isset($holder['details']) ? (new HolderDetails(...$holder['details']))->lines() : []),
+			...($holder['minHold'] ?? false ? ['finished   yes: a minimum hold time keeps others out'] : []),
+		];
+	}
+
+	/** @param array<string, mixed> $holder @return array<string, mixed> */
+	private static function withoutEmptyDetails(array $holder): array
+	{
+		return array_filter($holder, fn (mixed $value, string $key): bool => $value || !in_array($key, ['details', 'minHold'], true), ARRAY_FILTER_USE_BOTH);
 	}
 
 	/** A fence is the time of its acquisition, if it was not counted up from one that was ahead. */

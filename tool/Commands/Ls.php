@@ -41,6 +41,7 @@ final class Ls extends Command
 			lock with it. Of a shared lock or a semaphore it says how many permits are in use (a reader has one); inspect shows
 			who holds them.
 			LEFT is the rest of the lease by the server's clock. WAITING: somebody waits in the queue.
+			HOLDER is the host, process id, time since the acquisition and label, if the holder stored them.
 			TEXT;
 	}
 
@@ -120,6 +121,7 @@ final class Ls extends Command
 			return;
 		}
 		$quorum = $context->isQuorum();
+		$hasHolders = array_filter($states, fn (LockState $state): bool => $state->holder() !== '') !== [];
 		$rows = array_map(fn (LockState $state) => [
 			Text::printable($state->name),
 			$out->terminal->paint($state->word(), $state->held() ? 'green' : 'yellow'),
@@ -128,7 +130,8 @@ final class Ls extends Command
 			Text::duration($state->remaining),
 			(string) ($state->fence ?? '-'),
 			$state->waiters ? $out->terminal->paint('yes', 'yellow') : 'no',
+			...($hasHolders ? [$state->holder() ?: '-'] : []),
 		], $states);
-		$out->table(['NAME', 'STATE', ...($quorum ? ['NODES>'] : []), 'OWNER', 'LEFT>', 'FENCE>', 'WAITING'], $rows);
+		$out->table(['NAME', 'STATE', ...($quorum ? ['NODES>'] : []), 'OWNER', 'LEFT>', 'FENCE>', 'WAITING', ...($hasHolders ? ['HOLDER'] : [])], $rows);
 	}
 }

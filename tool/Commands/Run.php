@@ -41,7 +41,12 @@ final class Run extends Command
 			use sh -c. COMMAND uses the standard input and output; messages of redislock go to stderr. COMMAND finds the fence
 			in REDISLOCK_FENCE and the name in REDISLOCK_NAME.
 
-			One at a time is not once: machines that start COMMAND one after another all run it.
+			One at a time is not once: machines that start COMMAND one after another all run it. With --at-least, a run that
+			ends with 0 keeps others out until so long after it took the lock; redislock itself exits at once. A failed run
+			frees the lock.
+
+			ls, inspect and top show the host, the process id of redislock, and a label. Arguments may be secrets, so the
+			default label is only the program, and its first argument if that is a file.
 
 			redislock renews the lease while COMMAND runs, for --max-time at most. If the lease is lost, or is about to end and
 			cannot be renewed, COMMAND gets a signal (--signal), and SIGKILL --kill-after seconds later. Between two renewals
@@ -59,6 +64,8 @@ final class Run extends Command
 		return [
 			new Option('ttl', 'SECONDS', 'the lease (30)', 't'),
 			new Option('wait', 'SECONDS', 'how long to wait in the queue for the lock (0)', 'w'),
+			new Option('at-least', 'SECONDS', 'after a successful run, keep the lock until so long after it was taken (0)'),
+			new Option('label', 'TEXT', 'what ls, inspect and top show as the job (the program)'),
 			new Option('max-time', 'SECONDS', 'how long to renew the lease at most (3600)', 'm'),
 			new Option('signal', 'NAME', 'the signal for COMMAND when the lease is lost (TERM)'),
 			new Option('kill-after', 'SECONDS', 'send SIGKILL that much later, 0: never (10)', 'k'),
@@ -91,6 +98,7 @@ final class Run extends Command
 		$ttl = $arguments->seconds('ttl', 30, 0.1, \RedisLock::MAX_TTL);
 		$wait = $arguments->seconds('wait', 0, 0, \RedisLock::MAX_WAIT);
 		$maxTime = $arguments->seconds('max-time', 3600, 0.1, \RedisLock::MAX_TTL);
+		$atLeast = $arguments->seconds('at-least', 0, 0, \RedisLock::MAX_TTL);
 		$killAfter = $arguments->seconds('kill-after', 10, 0, 86400);
 		$conflict = $arguments->whole('conflict-exit-code', ExitCode::NO, 0, 255);
 		$lost = $arguments->whole('lost-exit-code', ExitCode::LOST, 0, 255);
@@ -102,7 +110,14 @@ final class Run extends Command
 		}
 		// So short that a renewal without an answer can be retried within the lease.
 		$timeout = $context->timeout($ttl / 8);
-		$lock = $context->client($timeout)->lock($words[0], $ttl);
+		$client = $context->client($timeout);
+		if ($client instanceof \RedisLock\LockProvider) {
+			$lock = $client->lock($words[0], $ttl, label: $arguments->value('label') ?? self::label($words[1], $words[2] ?? ''));
+		} elseif ($atLeast > 0 || $arguments->has('label')) {
+			throw new Stop('--at-least and --label need the extension redislock 1.1 or newer', ExitCode::CONFIG);
+		} else {
+			$lock = $client->lock($words[0], $ttl);
+		}
 		$child = new Child(array_slice($words, 1), !$arguments->has('foreground') && !stream_isatty(STDIN));
 		$say = function (string $event, string $text) use ($arguments, $context, $words): void {
 			$unwanted = ['started' => !$arguments->has('verbose'), 'conflict' => $arguments->has('quiet')];
@@ -136,7 +151,7 @@ final class Run extends Command
 		putenv('REDISLOCK_TOKEN');
 		$supervisor = new Supervisor($lock, $child, $signals, 2 * $timeout, $maxTime, $signal, $killAfter, $say);
 		$status = $supervisor->run();
-		$given = $this->giveBack($lock, $say);
+		$given = $this->giveBack($lock, $say, $status === 0 && !$supervisor->lost ? $atLeast : 0.0);
 		if ($supervisor->lost || !$given) {
 			$supervisor->lost || $say('lost', 'the lease ended before the command did');
 			return $lost;
@@ -144,12 +159,19 @@ final class Run extends Command
 		return $status;
 	}
 
+	/** An argument may be a password. The name of a script is none. */
+	private static function label(string $program, #[\SensitiveParameter] string $argument): string
+	{
+		// is_file() would open a connection for a URL.
+		return $program . (!str_contains($argument, ':') && @is_file($argument) ? " $argument" : '');
+	}
+
 	/** False: it was not ours any more. */
-	private function giveBack(\RedisLock $lock, \Closure $say): bool
+	private function giveBack(\RedisLock $lock, \Closure $say, float $minHold = 0.0): bool
 	{
 		$valid = $lock->isHeld();
 		try {
-			return $lock->release();
+			return $minHold > 0 ? $lock->release(minHold: $minHold) : $lock->release();
 		} catch (\RedisLock\RedisLockException $problem) {
 			$say('not-released', 'cannot be released, its lease will end it: ' . Application::message($problem));
 			return $valid;

@@ -13,7 +13,7 @@ use RedisLock\Tool\RespError;
 
 /**
  * What `top` knows. Each look costs a bounded number of commands: some steps of SCAN that go on where the last look
- * stopped, and four short commands for each lock that is followed.
+ * stopped, and five short commands for each lock that is followed.
  */
 final class Sampler
 {

@@ -129,11 +129,14 @@ final class View
 		};
 		$longest = max([12, ...array_map(fn (Row $row) => Text::width(Text::printable($row->state->name)), $rows)]);
 		$names = min($names, $longest);
-		$lines = [$this->terminal->paint(Text::pad('NAME', $names) . $join(array_map(fn (string $title) => rtrim($title, '>'), $titles)), 'inverse')];
+		// It takes the room that is left, and is cut at the edge of the screen.
+		$hasHolders = $names + array_sum($widths) + 2 * count($widths) + strlen('  HOLDER') <= $width
+			&& array_filter($rows, fn (Row $row): bool => $row->state->holder() !== '') !== [];
+		$lines = [$this->terminal->paint(Text::pad('NAME', $names) . $join(array_map(fn (string $title) => rtrim($title, '>'), $titles)) . ($hasHolders ? '  HOLDER' : ''), 'inverse')];
 		foreach ($rows as $i => $row) {
 			$style = $row->state->waiters ? 'yellow' : ($row->state->held() ? 'green' : 'dim');
 			$lines[] = $this->terminal->paint(
-				Text::pad(Text::cut(Text::printable($row->state->name), $names), $names) . $join($cells[$i]),
+				Text::pad(Text::cut(Text::printable($row->state->name), $names), $names) . $join($cells[$i]) . ($hasHolders ? '  ' . ($row->state->holder() ?: '-') : ''),
 				$style,
 			);
 		}

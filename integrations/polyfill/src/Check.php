@@ -40,6 +40,12 @@ final class Check
 		return self::milliseconds('ttl', $ttl, \RedisLock::MIN_TTL, \RedisLock::MAX_TTL);
 	}
 
+	public static function minHold(float|bool $minHold): float
+	{
+		is_bool($minHold) && throw new \TypeError('$minHold must be a number of seconds, bool given');
+		return self::milliseconds('minHold', $minHold, 0.0, \RedisLock::MAX_TTL) / 1000;
+	}
+
 	public static function grace(float|bool $grace): void
 	{
 		is_bool($grace) && throw new \TypeError('$grace must be a number of seconds, bool given');

@@ -5,6 +5,7 @@ namespace RedisLock;
 
 use RedisLock\Polyfill\Call;
 use RedisLock\Polyfill\Check;
+use RedisLock\Polyfill\Details;
 use RedisLock\Polyfill\Keys;
 use RedisLock\Polyfill\Place;
 use RedisLock\Polyfill\Unique;
@@ -20,25 +21,25 @@ final class Client implements LockProvider
 		Place::add($this, compact('servers', 'prefix', 'connectTimeout', 'timeout', 'retryFor'), $login === null ? null : $login(...));
 	}
 
-	public function lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0): \RedisLock
+	public function lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = null): \RedisLock
 	{
-		return new \RedisLock($name, $ttl, $this, $autoRelease, $renewFor);
+		return new \RedisLock($name, $ttl, $this, $autoRelease, $renewFor, $label);
 	}
 
-	public function semaphore(string $name, int $limit, float $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float $renewFor = 0.0): Semaphore
+	public function semaphore(string $name, int $limit, float $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = null): Semaphore
 	{
-		return new Semaphore($name, $limit, $ttl, $weight, $this, $autoRelease, $renewFor);
+		return new Semaphore($name, $limit, $ttl, $weight, $this, $autoRelease, $renewFor, $label);
 	}
 
-	public function locks(array $names, float $ttl = 30.0, float $renewFor = 0.0): LockSet
+	public function locks(array $names, float $ttl = 30.0, float $renewFor = 0.0, string|false|null $label = null): LockSet
 	{
-		return (fn (): LockSet => new LockSet($this, $names, $ttl, $renewFor))->bindTo($this, LockSet::class)();
+		return (fn (): LockSet => new LockSet($this, $names, $ttl, $renewFor, $label))->bindTo($this, LockSet::class)();
 	}
 
 	public function release(string $name, #[\SensitiveParameter] string $token): bool
 	{
 		$call = new Call(Place::of($this));
-		$released = $this->run($name, 'release', [Check::token($token)], $call) === 1;
+		$released = $this->run($name, 'release', [Check::token($token), '', '', 0], $call) === 1;
 		return $released || $call->lost === 0 ? $released : throw new UncertainException(
 			"$name: release was sent twice, because its first answer was lost; nobody knows whether the first one released the lock",
 		);
@@ -47,7 +48,7 @@ final class Client implements LockProvider
 	public function renew(string $name, #[\SensitiveParameter] string $token, float $ttl): bool
 	{
 		$place = Place::of($this);
-		return $place->renew(Keys::of($place->prefix, $name), Check::token($token), Check::lease($ttl)) !== null;
+		return $place->renew(Keys::of($place->prefix, $name), Check::token($token), Check::lease($ttl), 0, true) !== null;
 	}
 
 	public function initializeQuorum(): void
@@ -60,20 +61,25 @@ final class Client implements LockProvider
 		return $this->run($name, 'force_release', [], new Call(Place::of($this)), false)[0] === 1;
 	}
 
-	public function inspect(string $name): array
+	public function inspect(string $name, bool $details = false): array
 	{
 		$place = Place::of($this);
 		$keys = Keys::of($place->prefix, $name);
 		$names = [$keys->lock, $keys->beside('fence'), $keys->beside('wait'), $keys->beside('holders')];
-		$answer = (new Call($place))->persist(fn (): array => $place->server->script('inspect', $names, []));
+		$answer = (new Call($place))->persist(fn (): array => $place->server->script('inspect', $names, $details ? ['details'] : []));
 		[$held, $token, $left, $fence, $waiters] = $answer;
 		$holders = self::holders($answer[6] ?? '');
+		$records = Details::split($answer[7] ?? '');
+		foreach ($details ? $holders : [] as $i => $holder) {
+			$holders[$i] += Details::describe($holder['token'], $records[$i] ?? '');
+		}
 		return [
 			'held' => $held === 1,
 			'token' => $held === 1 && $holders === [] ? $token : null,
 			'remaining' => $held !== 1 ? null : ($left < 0 ? INF : $left / 1000.0),
 			'fence' => preg_match('~^[1-9]\d{0,15}$~', $fence) === 1 && $fence <= 9007199254740991 ? (int) $fence : null,
 			'waiters' => $waiters === 1,
+			...($details ? Details::describe($token, $holders === [] ? $records[0] ?? '' : '') : []),
 		] + ($holders === [] ? [] : ['holders' => $holders]);
 	}
 

@@ -21,11 +21,11 @@ final class LockSet implements MutexSet
 	private static array $inside = [];
 
 	/** Client::locks() makes it. */
-	private function __construct(Client $client, array $names, float $ttl, float $renewFor)
+	private function __construct(Client $client, array $names, float $ttl, float $renewFor, string|false|null $label)
 	{
 		$this->lease = max($ttl, $renewFor);
 		foreach (Check::names($names) as $name) {
-			$this->locks[$name] = $client->lock($name, $ttl, true, $renewFor);
+			$this->locks[$name] = $client->lock($name, $ttl, true, $renewFor, $label);
 		}
 	}
 
@@ -52,9 +52,9 @@ final class LockSet implements MutexSet
 		}
 	}
 
-	public function release(): bool
+	public function release(float $minHold = 0.0): bool
 	{
-		return Call::undisturbed($this->releaseMembers(...));
+		return Call::undisturbed(fn (): bool => $this->releaseMembers($minHold));
 	}
 
 	/** False: somebody held one until then, or the first ones had expired when the last one was there. */
@@ -71,6 +71,7 @@ final class LockSet implements MutexSet
 				return false;
 			}
 		}
+		$this->restartMinHolds();
 		return true;
 	}
 
@@ -89,9 +90,10 @@ final class LockSet implements MutexSet
 		return Call::now();
 	}
 
-	public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed
+	public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0, float $minHold = 0.0): mixed
 	{
 		Check::grace($grace);
+		$minHold = Check::minHold($minHold);
 		$fences = $this->acquire($wait) ?? throw new NotAcquiredException(array_filter($this->locks, fn (\RedisLock $lock) => (fn () => $this->isHeldHere())->call($lock)) !== []
 			? 'Another object of this process holds one of the locks, so this one has waited for itself'
 			: 'Somebody else held one of the locks until the end of the wait');
@@ -111,7 +113,7 @@ final class LockSet implements MutexSet
 		}
 		$wasHeld = $this->isHeld();
 		try {
-			$wasHeld = $this->release() && $wasHeld;
+			$wasHeld = $this->release($wasHeld ? $minHold : 0.0) && $wasHeld;
 		} catch (FailureException) {
 			// The work was done under the leases. The next acquire() or the destructors release what is left.
 			foreach ($this->locks as $lock) {

@@ -32,13 +32,14 @@ trait Members
 		return true;
 	}
 
-	public function release(): bool
+	public function release(float|bool $minHold = 0.0): bool
 	{
+		$minHold = Check::minHold($minHold);
 		$all = true;
 		$problem = null;
 		foreach (array_reverse($this->locks) as $lock) {
 			try {
-				$all = $lock->release() && $all;
+				$all = $lock->release(true, $minHold) && $all;
 			} catch (FailureException $thrown) {
 				$problem ??= $thrown;
 			}
@@ -81,6 +82,14 @@ trait Members
 			throw self::lostAtReturn($result);
 		}
 		return $result;
+	}
+
+	/** A minimum hold counts from when the whole set was acquired. */
+	private function restartMinHolds(): void
+	{
+		foreach ($this->locks as $lock) {
+			(fn () => $this->restartMinHold())->call($lock);
+		}
 	}
 
 	/** @return array<int> */

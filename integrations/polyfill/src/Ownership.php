@@ -19,6 +19,7 @@ use RedisLock\UncertainException;
 trait Ownership
 {
 	use Checkpoints;
+	use MinHold;
 	use Unique;
 
 	public readonly string $name;
@@ -28,6 +29,8 @@ trait Ownership
 	private int $lease;
 	private bool $autoRelease;
 	private bool $isSelfRenewing;
+	/** Null: no holder details are stored. */
+	private ?string $label;
 	/** When Redis was last asked whether the lock is ours. */
 	private float $verifiedAt = 0.0;
 	/** Of a semaphore. 0: any number can share the lock. */
@@ -53,7 +56,7 @@ trait Ownership
 	/** @var array<int, self> */
 	private static array $inside = [];
 
-	private function describe(string $name, float $ttl, ?\RedisLock\Client $client, bool $autoRelease, float $renewFor): void
+	private function describe(string $name, float $ttl, ?\RedisLock\Client $client, bool $autoRelease, float $renewFor, string|false|null $label): void
 	{
 		$this->place = Place::of($client);
 		$this->keys = Keys::of($this->place->prefix, $name);
@@ -63,6 +66,7 @@ trait Ownership
 			$this->lease = Check::milliseconds('renewFor', $renewFor, $ttl, \RedisLock::MAX_TTL);
 		}
 		$this->isSelfRenewing = $renewFor !== 0.0;
+		$this->label = Details::label($label, $this->isSelfRenewing);
 		$this->name = $name;
 		$this->ttl = $ttl;
 		$this->autoRelease = $autoRelease;
@@ -143,7 +147,7 @@ trait Ownership
 			$answer = $this->place->server->script(
 				$turn->usesQueue() ? 'permit_acquire' : 'acquire',
 				$this->keys->all($turn->usesQueue()),
-				[...$arguments, ...$earlier],
+				[...$arguments, ...$earlier, ...Details::arguments($this->label)],
 			);
 		} catch (\Throwable $problem) {
 			// Otherwise nothing was granted: signal handlers run later, and a login that throws has kept us from connecting.
@@ -169,6 +173,7 @@ trait Ownership
 		$this->until = Call::leaseEnd($sent, $lease);
 		$this->verifiedAt = $sent;
 		$this->beginOwnership();
+		$this->restartMinHold();
 		$this->unanswered = array_values(array_diff($this->unanswered, [$token]));
 		$this->releaseAfterFatalError();
 		return $this->isHeld();
@@ -232,7 +237,7 @@ trait Ownership
 			$this->weight = 0;
 			do {
 				// The same number makes a repeated command harmless.
-				$arguments = [$token, $this->lease, $this->retention(), bin2hex(random_bytes(16))];
+				$arguments = [$token, $this->lease, $this->retention(), bin2hex(random_bytes(16)), ...Details::arguments($this->label)];
 				[$sent, $answer] = $call->persist(fn (): array => [
 					Call::now(),
 					$this->place->server->script('attach', [$this->keys->lock, $this->keys->beside('fence'), $this->keys->beside('attach')], $arguments),
@@ -256,7 +261,7 @@ trait Ownership
 		if ($this->token === null || $this->until === 0.0) {
 			return false;
 		}
-		$until = $this->place->renew($this->keys, $this->token->getValue(), $lease, $this->weight);
+		$until = $this->place->renew($this->keys, $this->token->getValue(), $lease, $this->weight, $this->label !== null);
 		if ($until === null) {
 			$this->forget();
 			return false;
@@ -265,8 +270,9 @@ trait Ownership
 		return $this->isHeld();
 	}
 
-	public function release(bool $confirm = true): bool
+	public function release(bool $confirm = true, float $minHold = 0.0): bool
 	{
+		$this->setMinHold(Check::minHold($minHold));
 		$this->begin();
 		$outcome = false;
 		foreach ($this->token === null ? $this->unanswered : [$this->token->getValue()] as $token) {
@@ -294,10 +300,15 @@ trait Ownership
 
 	private function sendRelease(Server $server, #[\SensitiveParameter] string $token): mixed
 	{
-		$fence = $this->isChosen && $token === $this->token?->getValue() ? [$this->fence] : [];
-		return $this->weight > 0
-			? $server->script('permit_release', $this->keys->all(true), [$token, $this->weight, $this->limit])
-			: $server->script('release', $this->keys->all(false), [$token, ...$fence]);
+		$isOurs = $token === $this->token?->getValue();
+		$fence = $this->isChosen && $isOurs ? [$this->fence] : [];
+		$hold = $isOurs ? $this->minHoldLeft() : 0;
+		$arguments = $this->weight > 0 ? [$token, $this->weight, $this->limit] : [$token, ...$fence];
+		if ($hold > 0 || $this->label !== null) {
+			$arguments = [...array_pad($arguments, 3, ''), $hold];
+		}
+		$script = ($this->weight > 0 ? 'permit_' : '') . ($hold > 0 ? 'hold' : 'release');
+		return $server->script($script, $this->keys->all($this->weight > 0), $arguments);
 	}
 
 	/** Gives back whatever we may hold, and asks nobody whether it worked: the lease ends by itself. */
@@ -346,13 +357,14 @@ trait Ownership
 		return $token;
 	}
 
-	public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed
+	public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0, float $minHold = 0.0): mixed
 	{
 		Check::grace($grace);
-		return $this->synchronize('synchronized', $callback, $wait, $this->limit > 0 ? $this->weight : 0);
+		$minHold = Check::minHold($minHold);
+		return $this->synchronize('synchronized', $callback, $wait, $minHold, $this->limit > 0 ? $this->weight : 0);
 	}
 
-	private function synchronize(string $method, callable $callback, float $wait, int $weight): mixed
+	private function synchronize(string $method, callable $callback, float $wait, float $minHold, int $weight): mixed
 	{
 		$this->take($method, $wait, null, $weight)
 			?? throw new NotAcquiredException("Lock \"$this->name\": " . ($this->isHeldHere()
@@ -371,7 +383,7 @@ trait Ownership
 		try {
 			if ($loss !== null) {
 				$this->abandon();
-			} elseif (!$this->release()) {
+			} elseif (!$this->release(true, $minHold)) {
 				$loss = 'we no longer owned it when the callback returned';
 			}
 		} catch (RedisLockException) {
@@ -414,7 +426,7 @@ trait Ownership
 		}
 		try {
 			// A renewal never shortens a lease, so the shortest one only checks the owner.
-			if ($this->place->renew($this->keys, $this->token->getValue(), 1, $this->weight) === null) {
+			if ($this->place->renew($this->keys, $this->token->getValue(), 1, $this->weight, false) === null) {
 				$this->until = 0.0;
 			}
 		} catch (FailureException) {

@@ -60,11 +60,12 @@ final class Place
 	}
 
 	/** Extends a lease, and returns when it ends by the local clock. Null: the token does not hold the lock. */
-	public function renew(Keys $keys, #[\SensitiveParameter] string $token, int $lease, int $weight = 0): ?float
+	public function renew(Keys $keys, #[\SensitiveParameter] string $token, int $lease, int $weight, bool $hasDetails): ?float
 	{
+		$details = $hasDetails ? ['details'] : [];
 		[$sent, $answer] = (new Call($this))->persist(fn (): array => [Call::now(), $weight > 0
-			? $this->server->script('permit_renew', [$keys->lock, $keys->beside('holders')], [$token, $lease, $weight])
-			: $this->server->script('renew', [$keys->lock], [$token, $lease])]);
+			? $this->server->script('permit_renew', [$keys->lock, $keys->beside('holders')], [$token, $lease, $weight, ...$details])
+			: $this->server->script('renew', [$keys->lock], [$token, $lease, ...$details])]);
 		return $answer[0] === 1 ? Call::leaseEnd($sent, (int) $answer[1]) : null;
 	}
 

@@ -17,9 +17,9 @@ final class RedisLock implements RedisLock\ReadWriteMutex
 	public const MAX_WAIT = 86400.0;
 	public const MAX_NAME_LENGTH = 1024;
 
-	public function __construct(string $name, float $ttl = 30.0, ?RedisLock\Client $client = null, bool $autoRelease = true, float $renewFor = 0.0)
+	public function __construct(string $name, float $ttl = 30.0, ?RedisLock\Client $client = null, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = null)
 	{
-		$this->describe($name, $ttl, $client, $autoRelease, $renewFor);
+		$this->describe($name, $ttl, $client, $autoRelease, $renewFor, $label);
 	}
 
 	public function acquireRead(float $wait = 0.0): ?int
@@ -27,10 +27,11 @@ final class RedisLock implements RedisLock\ReadWriteMutex
 		return $this->take('acquireRead', $wait, null, 1);
 	}
 
-	public function synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed
+	public function synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0, float $minHold = 0.0): mixed
 	{
 		Check::grace($grace);
-		return $this->synchronize('synchronizedRead', $callback, $wait, 1);
+		$minHold = Check::minHold($minHold);
+		return $this->synchronize('synchronizedRead', $callback, $wait, $minHold, 1);
 	}
 
 	public function upgrade(): ?int

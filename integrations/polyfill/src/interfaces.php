@@ -153,7 +153,17 @@ if (!interface_exists(GuardedMutex::class, false)) {
 	interface GuardedMutex extends Mutex
 	{
 		/**
-		 * As Mutex::synchronized().
+		 * As Mutex::release().
+		 *
+		 * @param float $minHold keep others out until so many seconds after this object acquired or attached, 0 to MAX_TTL.
+		 *        The ownership ends now; only forceRelease() ends the hold early
+		 * @throws FailureException
+		 * @phpstan-impure
+		 */
+		public function release(bool $confirm = true, float $minHold = 0.0): bool;
+
+		/**
+		 * As Mutex::synchronized(). $minHold applies if $callback returns: see release().
 		 *
 		 * @template T
 		 *
@@ -167,7 +177,7 @@ if (!interface_exists(GuardedMutex::class, false)) {
 		 * @throws LostException
 		 * @phpstan-impure
 		 */
-		public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed;
+		public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0, float $minHold = 0.0): mixed;
 
 		/**
 		 * As Mutex::guard().
@@ -246,7 +256,7 @@ if (!interface_exists(ReadWriteMutex::class, false)) {
 		 * @throws LostException
 		 * @phpstan-impure
 		 */
-		public function synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed;
+		public function synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0, float $minHold = 0.0): mixed;
 
 		/**
 		 * Makes an exclusive lock of a shared one, if nobody else shares it. Nobody can come in between.
@@ -307,10 +317,11 @@ if (!interface_exists(MutexSet::class, false)) {
 		/**
 		 * Releases all locks.
 		 *
+		 * @param float $minHold as for GuardedMutex::release()
 		 * @return bool false: at least one was no longer ours
 		 * @phpstan-impure
 		 */
-		public function release(): bool;
+		public function release(float $minHold = 0.0): bool;
 
 		/**
 		 * Returns true while we own all leases by the local clock. Sends nothing.
@@ -341,7 +352,7 @@ if (!interface_exists(MutexSet::class, false)) {
 		 * @throws LostException
 		 * @phpstan-impure
 		 */
-		public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed;
+		public function synchronized(callable $callback, float $wait = 0.0, float $grace = 0.0, float $minHold = 0.0): mixed;
 
 		/**
 		 * The same under locks that this object holds already. It does not release them.
@@ -453,14 +464,14 @@ if (!interface_exists(LockProvider::class, false)) {
 	/** Creates every kind of lock. Client and Testing\FakeClient implement it. */
 	interface LockProvider extends MutexFactory
 	{
-		public function lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0): ReadWriteMutex;
+		public function lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = null): ReadWriteMutex;
 
 		/**
 		 * Describes a semaphore on the servers of this client: see Semaphore.
 		 *
 		 * @throws \ValueError if an argument is out of range, or this client has a quorum
 		 */
-		public function semaphore(string $name, int $limit, float $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float $renewFor = 0.0): CountingSemaphore;
+		public function semaphore(string $name, int $limit, float $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = null): CountingSemaphore;
 
 		/**
 		 * Describes several locks that are taken together: both accounts or neither. Sends nothing.
@@ -472,7 +483,21 @@ if (!interface_exists(LockProvider::class, false)) {
 		 * @param float $renewFor as for lock()
 		 * @throws \ValueError if a name or the lease is out of range, or a name is there twice
 		 */
-		public function locks(array $names, float $ttl = 30.0, float $renewFor = 0.0): MutexSet;
+		public function locks(array $names, float $ttl = 30.0, float $renewFor = 0.0, string|false|null $label = null): MutexSet;
+
+		/**
+		 * As MutexFactory::inspect().
+		 *
+		 * @param bool $details add the keys details (null: the holder stored none) and minHold (the holder has finished)
+		 * @return array{held: bool, token: ?string, remaining: ?float, fence: ?int, waiters: bool,
+		 *         details?: ?array{host: string, pid: int, since: float, label: string}, minHold?: bool,
+		 *         holders?: list<array{token: string, remaining: float, permits: int,
+		 *         details?: ?array{host: string, pid: int, since: float, label: string}, minHold?: bool}>,
+		 *         nodes?: array<string, ?string>}
+		 * @throws FailureException if Redis could not serve the call
+		 * @phpstan-impure
+		 */
+		public function inspect(string $name, bool $details = false): array;
 	}
 }
 

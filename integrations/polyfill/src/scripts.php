@@ -12,6 +12,7 @@ if old then
 return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
 end
 end
+local details = ARGV[4] and string.byte(ARGV[#ARGV]) == 126 and table.remove(ARGV)
 local holder
 if redis7 then
 holder = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2], 'GET')
@@ -27,7 +28,13 @@ if not time.err then
 now = #time[2] == 6 and time[1] .. time[2] or time[1] .. string.sub('000000' .. time[2], -6)
 stored = redis.pcall('SET', KEYS[2], now, 'PX', retention, 'GET')
 if not stored or (#stored == #now and stored < now and string.find(stored, '^[1-9]%d*$')) then
+if not details then
 return now
+elseif tonumber(ARGV[2]) <= tonumber(retention) then
+redis.pcall('SET', string.gsub(KEYS[2], '}:redislock:fence', '}:redislock:details', 1),
+now .. ' ' .. ARGV[1] .. '\n' .. now .. details, 'PX', ARGV[2])
+return now
+end
 end
 end
 end
@@ -84,6 +91,31 @@ local flag = redis.pcall('GET', wait_key)
 return type(flag) == 'string' and string.find(flag, '^%d+ 0 01 ')
 end
 local function granted(fence, ahead)
+if details then
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
+local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
+return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
+end
+local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+if not record then
+redis.pcall('DEL', details_key(token, weight))
+return
+end
+redis.pcall('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
+redis.pcall('PEXPIRE', KEYS[2], lease)
+end
+end
+local since = ahead and string.format('%.0f', fence - ahead) or fence
+write_details(ARGV[1], 0, fence, since .. details, ARGV[2])
+end
 return ahead and {1, fence, ahead} or fence
 end
 local fence, problem, ahead
@@ -167,6 +199,33 @@ if old then
 return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
 end
 end
+local details = ARGV[4] and string.byte(ARGV[#ARGV]) == 126 and table.remove(ARGV)
+local function clock()
+local time = redis.call('TIME')
+local now = time[1] .. string.sub('000000' .. time[2], -6)
+return now, tonumber(now)
+end
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
+local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
+return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
+end
+local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+if not record then
+redis.pcall('DEL', details_key(token, weight))
+return
+end
+redis.pcall('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
+redis.pcall('PEXPIRE', KEYS[2], lease)
+end
+end
 local function settle_fence(key, retention, now, stored)
 if not stored then
 return now
@@ -240,12 +299,20 @@ left = ARGV[2]
 end
 redis.call('SET', KEYS[3], string.sub(ARGV[4] .. ' ' .. fence .. ' ' .. calls, 1, 16 * (#ARGV[4] + 18)), 'PX',
 math.max(tonumber(left), 1))
+write_details(ARGV[1], 0, fence, details and clock() .. details, left)
 return {1, fence, left}
 end
 require_master(KEYS[1])
 return {0}
 LUA,
 'force_release' => <<<'LUA'
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
 local function reserve(lock, fence_key, wake_key)
 local number = redis.pcall('GET', fence_key)
 if type(number) ~= 'string' or #number > 16 then
@@ -296,11 +363,76 @@ redis.call('SET', key, '', never)
 end
 end
 if redis.call('EXISTS', KEYS[1]) == 1 then
+local state = redis.pcall('GET', KEYS[1])
+local shared = type(state) == 'string' and string.sub(state, 1, 7) == 'shared:'
+for _, token in ipairs(shared and redis.pcall('ZRANGE', helper_key('holders'), '0', '-1') or {}) do
+redis.pcall('DEL', details_key(string.gsub(token, '^minhold:', ''), 1))
+end
+redis.pcall('DEL', helper_key('details'))
 hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
 return {1}
 end
 require_master(KEYS[1])
 return {0}
+LUA,
+'hold' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function expire_details(lease)
+local fence_left = redis.pcall('PEXPIRE', helper_key('details'), lease) == 1
+and redis.pcall('PTTL', helper_key('fence'))
+if type(fence_left) == 'number' and fence_left < tonumber(lease) then
+redis.pcall('PEXPIRE', helper_key('fence'), lease)
+end
+end
+local function replicate(key)
+local left = redis.call('PTTL', key)
+if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then
+redis.call('PEXPIRE', key, math.max(left, 1))
+end
+return left
+end
+local function require_master(key)
+if redis.REDIS_VERSION_NUM then
+return redis.call('PEXPIRE', key, 0, 'GT')
+end
+local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
+local refused = redis.pcall('SET', key, '', never)
+if refused and not string.find(refused.err, 'OOM ') then
+redis.call('SET', key, '', never)
+end
+end
+local state, held = redis.call('GET', KEYS[1]), 'minhold:' .. ARGV[1]
+local ours, fence = state == ARGV[1] or state == held, ARGV[2]
+if ours and fence ~= '' then
+local stored = redis.pcall('GET', KEYS[2])
+ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]
+or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
+end
+if not ours then
+require_master(KEYS[1])
+return {0, ''}
+end
+if state == held then
+replicate(KEYS[1])
+return 1
+end
+redis.call('PEXPIRE', KEYS[1], ARGV[4])
+redis.call('SET', KEYS[1], held, 'PX', ARGV[4])
+expire_details(ARGV[4])
+return 1
 LUA,
 'inspect' => <<<'LUA'
 local redis7 = redis.REDIS_VERSION_NUM
@@ -349,16 +481,46 @@ if refused and not string.find(refused.err, 'OOM ') then
 redis.call('SET', key, '', never)
 end
 end
+local records = ARGV[#ARGV] == 'details' and table.remove(ARGV) and {}
+local function add_record(token, weight, stamp)
+if records then
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
+local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
+return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
+end
+local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+if not record then
+redis.pcall('DEL', details_key(token, weight))
+return
+end
+redis.pcall('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
+redis.pcall('PEXPIRE', KEYS[2], lease)
+end
+end
+local record = string.sub(read_details(string.gsub(token, '^minhold:', ''), weight, stamp) or '', 1, 512)
+records[#records + 1] = #record .. ' ' .. record
+end
+end
 local function list_holders(key)
 local text, now = clock()
 local ms = math.floor(now / 1000)
 local entries = redis.call('ZRANGE', key, '0', '-1', 'WITHSCORES')
 local tokens, permits, left = {}, {}, {}
 for i = 1, #entries, 2 do
-local token = string.match(entries[i], '^(' .. string.rep('%x', 32) .. '):%d+$') or entries[i]
+local token = string.match(entries[i], '^(' .. string.rep('%x', 32) .. '):%d+$')
+or string.match(entries[i], '^(minhold:%x+):%d+$') or entries[i]
 if string.sub(token, 1, 1) ~= '~' and tonumber(entries[i + 1]) >= ms then
 if not permits[token] then
 tokens[#tokens + 1] = token
+add_record(token, 1, entries[i + 1])
 end
 permits[token] = (permits[token] or 0) + 1
 left[token] = entries[i + 1] - ms
@@ -390,9 +552,12 @@ return {0, '', 0, fence, waiters, sits_out}
 end
 if KEYS[4] and not ARGV[1] and string.sub(holder, 1, 7) == 'shared:' then
 local holders = list_holders(KEYS[4])
-return {holders ~= '' and 1 or 0, '', redis.call('PTTL', KEYS[1]), fence, waiters, sits_out, holders}
+return {holders ~= '' and 1 or 0, '', redis.call('PTTL', KEYS[1]), fence, waiters, sits_out, holders,
+records and table.concat(records) or nil}
 end
-return {1, holder, redis.call('PTTL', KEYS[1]), fence, waiters, sits_out}
+add_record(holder, 0, fence)
+return {1, holder, redis.call('PTTL', KEYS[1]), fence, waiters, sits_out,
+records and '' or nil, records and records[1] or nil}
 LUA,
 'leave' => <<<'LUA'
 redis.call('LPUSH', KEYS[1], 'leave')
@@ -410,6 +575,7 @@ if old then
 return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
 end
 end
+local details = ARGV[4] and string.byte(ARGV[#ARGV]) == 126 and table.remove(ARGV)
 local function clock()
 local time = redis.call('TIME')
 local now = time[1] .. string.sub('000000' .. time[2], -6)
@@ -502,6 +668,34 @@ local set = redis.pcall('SET', fence_key, now_text, 'PX', ARGV[3])
 fence, problem = settle_fence(fence_key, ARGV[3], now_text, set.err and set or stored)
 if fence then
 add_holder(ARGV[1], weight, ARGV[2])
+end
+if fence and (details or mode == 'attach') then
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
+local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
+return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
+end
+local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+if not record then
+redis.pcall('DEL', details_key(token, weight))
+return
+end
+redis.pcall('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
+redis.pcall('PEXPIRE', KEYS[2], lease)
+end
+end
+for i = 9, #ARGV do
+write_details(ARGV[i], weight)
+end
+local stamp = weight > 0 and string.format('%.0f', ms + ARGV[2]) or fence
+write_details(ARGV[1], weight, stamp, details and now_text .. details, ARGV[2])
 end
 return fence or problem
 end
@@ -776,6 +970,91 @@ caller = admit()
 end
 local left = write_queue(caller)
 return fence or problem or {0, left, caller and caller.ticket or ''}
+LUA,
+'permit_hold' => <<<'LUA'
+local redis7 = redis.REDIS_VERSION_NUM
+if not redis7 then
+if redis.replicate_commands then
+redis.replicate_commands()
+end
+local old = not redis.setresp and string.match(tostring(redis.pcall('INFO', 'server')), 'redis_version:([2-5]%.%S+)')
+if old then
+return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
+end
+end
+local function clock()
+local time = redis.call('TIME')
+local now = time[1] .. string.sub('000000' .. time[2], -6)
+return now, tonumber(now)
+end
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
+local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
+return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
+end
+local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+if not record then
+redis.pcall('DEL', details_key(token, weight))
+return
+end
+redis.pcall('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
+redis.pcall('PEXPIRE', KEYS[2], lease)
+end
+end
+local function permits(token, weight)
+if weight == 1 then
+return token
+end
+local entries = {token}
+for i = 2, weight do
+entries[i] = token .. ':' .. i
+end
+return unpack(entries)
+end
+local function has_permits(holders, token, weight, ms)
+local ends = redis.call('ZSCORE', holders, weight == 1 and token or token .. ':' .. weight)
+return ends and tonumber(ends) >= ms and not redis.call('ZSCORE', holders, token .. ':' .. weight + 1)
+end
+local function replicate(key)
+local left = redis.call('PTTL', key)
+if left >= 0 and redis.pcall('SET', key, redis.call('GET', key), 'KEEPTTL').err then
+redis.call('PEXPIRE', key, math.max(left, 1))
+end
+return left
+end
+local lock, holders, token, weight = KEYS[1], KEYS[5] or KEYS[2], ARGV[1], tonumber(ARGV[2])
+local ms, held = string.sub(clock(), 1, -4), 'minhold:' .. token
+local state = redis.call('GET', lock)
+local shared = state and string.sub(state, 1, 7) == 'shared:'
+local repeated = state == held or shared and has_permits(holders, held, weight, tonumber(ms))
+local ends = shared and redis.call('ZSCORE', holders, token)
+redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. ms)
+if state == token then
+redis.call('SET', lock, held, 'PX', ARGV[4])
+return 1
+elseif repeated then
+replicate(lock)
+return 1
+elseif not ends or tonumber(ends) < tonumber(ms) then
+return {0, ''}
+end
+local hold_ends = string.format('%.0f', ms + ARGV[4])
+for _, permit in ipairs({permits(held, weight)}) do
+redis.call('ZADD', holders, hold_ends, permit)
+end
+redis.call('ZREM', holders, permits(token, weight))
+write_details(token, weight, hold_ends, read_details(token, weight, ends), ARGV[4])
+local last = redis.call('ZRANGE', holders, '-1', '-1', 'WITHSCORES')[2]
+redis.call('PEXPIREAT', lock, last)
+redis.call('PEXPIREAT', holders, last)
+return 1
 LUA,
 'permit_poke' => <<<'LUA'
 local redis7 = redis.REDIS_VERSION_NUM
@@ -1176,6 +1455,16 @@ drop_expired_holders()
 if not remove_holder(ARGV[1], tonumber(ARGV[2])) then
 return {0, ''}
 end
+if ARGV[4] then
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
+redis.pcall('DEL', details_key(ARGV[1], 1))
+end
 if state then
 redis.call('PEXPIREAT', lock, redis.call('ZRANGE', holders, '-1', '-1', 'WITHSCORES')[2])
 else
@@ -1495,11 +1784,36 @@ if not extend(KEYS[1], ARGV[2]) then
 replicate(KEYS[1])
 end
 redis.call('ZREMRANGEBYSCORE', KEYS[2], '-inf', '(' .. ms)
+local stamp = ends
 ends = math.max(tonumber(ends), ms + ARGV[2])
 for _, permit in ipairs({permits(ARGV[1], tonumber(ARGV[3]))}) do
 redis.call('ZADD', KEYS[2], ends, permit)
 end
 extend(KEYS[2], ARGV[2])
+if ARGV[4] then
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
+local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
+return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
+end
+local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+if not record then
+redis.pcall('DEL', details_key(token, weight))
+return
+end
+redis.pcall('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
+redis.pcall('PEXPIRE', KEYS[2], lease)
+end
+end
+write_details(ARGV[1], 1, string.format('%.0f', ends), read_details(ARGV[1], 1, stamp), ends - ms)
+end
 return {1, ends - ms}
 LUA,
 'permit_turn' => <<<'LUA'
@@ -1844,6 +2158,27 @@ local stored = redis.pcall('GET', key)
 local set = type(stored) == 'table' and stored or redis.pcall('SET', key, now, 'PX', retention)
 return settle_fence(key, retention, now, set.err and set or stored)
 end
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function details_key(token, weight)
+return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
+end
+local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
+return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
+end
+local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+if not record then
+redis.pcall('DEL', details_key(token, weight))
+return
+end
+redis.pcall('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
+redis.pcall('PEXPIRE', KEYS[2], lease)
+end
+end
 local token, weight = ARGV[1], ARGV[4] == 'shared' and 1 or 0
 drop_expired_holders()
 local stored = redis.call('GET', fence_key) or ARGV[5]
@@ -1861,6 +2196,11 @@ end
 local lease = math.max(tonumber(ARGV[2]), writes and redis.call('PTTL', lock) or reads_until - ms)
 remove_holder(token, 1)
 add_holder(token, weight, lease)
+local record = read_details(token, writes and 0 or 1, writes and stored or reads_until)
+if record then
+write_details(token, writes and 0 or 1)
+write_details(token, weight, weight > 0 and string.format('%.0f', ms + lease) or fence, record, lease)
+end
 if writes and weight == 1 and flag then
 read_queue(0)
 admit_readers()
@@ -1938,7 +2278,19 @@ LUA,
 'release' => <<<'LUA'
 local ours = redis.call('GET', KEYS[1]) == ARGV[1]
 local fence = ARGV[2] or ''
-if ours and fence == '' and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then
+if ours and fence ~= '' then
+local stored = redis.pcall('GET', KEYS[2])
+ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]
+or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
+end
+if ours and ARGV[4] then
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+redis.pcall('DEL', helper_key('details'))
+end
+if ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then
 redis.call('DEL', KEYS[1])
 return 1
 end
@@ -1981,17 +2333,8 @@ elseif not flag or not reserve(lock, fence_key, wake_key) then
 redis.call('DEL', lock)
 end
 end
-if ours and fence ~= '' then
-local stored = redis.pcall('GET', KEYS[2])
-ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]
-or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
-end
 if ours then
-if KEYS[4] then
 hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
-else
-redis.call('DEL', KEYS[1])
-end
 return 1
 end
 local function require_master(key)
@@ -2030,6 +2373,20 @@ local left = redis.call('PTTL', key)
 return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1
 end
 if redis.call('GET', KEYS[1]) == ARGV[1] then
+if ARGV[3] then
+local function helper_key(kind)
+local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
+return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+end
+local function expire_details(lease)
+local fence_left = redis.pcall('PEXPIRE', helper_key('details'), lease) == 1
+and redis.pcall('PTTL', helper_key('fence'))
+if type(fence_left) == 'number' and fence_left < tonumber(lease) then
+redis.pcall('PEXPIRE', helper_key('fence'), lease)
+end
+end
+expire_details(math.max(redis.call('PTTL', KEYS[1]), tonumber(ARGV[2])))
+end
 if extend(KEYS[1], ARGV[2]) then
 return {1, ARGV[2]}
 end

@@ -8,6 +8,7 @@ use RedisLock;
 use RedisLock\FailureException;
 use RedisLock\LockProvider;
 use RedisLock\Polyfill\Check;
+use RedisLock\Polyfill\Details;
 use RedisLock\Polyfill\Keys;
 use TypeError;
 use ValueError;
@@ -32,7 +33,7 @@ final class FakeClient implements LockProvider
 	/** Of all clients, so that fences also grow in a database that several tests share. */
 	private static int $lastFence = 0;
 
-	/** @var array<string, array<string, array{token: string, fence: int, until: int, permits: int}>> name => token => holder */
+	/** @var array<string, array<string, array{token: string, fence: int, until: int, permits: int, record?: string}>> name => token => holder */
 	private array $holders = [];
 
 	/** @var array<string, int> */
@@ -67,24 +68,24 @@ final class FakeClient implements LockProvider
 		}
 	}
 
-	public function lock(string $name, float|bool $ttl = 30.0, bool $autoRelease = true, float|bool $renewFor = 0.0): FakeLock
+	public function lock(string $name, float|bool $ttl = 30.0, bool $autoRelease = true, float|bool $renewFor = 0.0, string|false|null $label = null): FakeLock
 	{
-		return $this->register(new FakeLock($this, $name, $ttl, $autoRelease, $renewFor));
+		return $this->register(new FakeLock($this, $name, $ttl, $autoRelease, $renewFor, $label));
 	}
 
 	/** As Client::semaphore(). */
-	public function semaphore(string $name, int $limit, float|bool $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float|bool $renewFor = 0.0): FakeLock
+	public function semaphore(string $name, int $limit, float|bool $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float|bool $renewFor = 0.0, string|false|null $label = null): FakeLock
 	{
 		if ($limit < 1 || $limit > 1000 || $weight < 1 || $weight > $limit) {
 			throw new ValueError("\$limit must be from 1 to 1000, and \$weight from 1 to the limit: $limit and $weight given");
 		}
-		return $this->register(new FakeLock($this, $name, $ttl, $autoRelease, $renewFor, $limit, $weight));
+		return $this->register(new FakeLock($this, $name, $ttl, $autoRelease, $renewFor, $label, $limit, $weight));
 	}
 
-	public function locks(array $names, float|bool $ttl = 30.0, float|bool $renewFor = 0.0): FakeLockSet
+	public function locks(array $names, float|bool $ttl = 30.0, float|bool $renewFor = 0.0, string|false|null $label = null): FakeLockSet
 	{
 		$names = Check::names($names);
-		$locks = array_map(fn (string $name): FakeLock => $this->lock($name, $ttl, true, $renewFor), $names);
+		$locks = array_map(fn (string $name): FakeLock => $this->lock($name, $ttl, true, $renewFor, $label), $names);
 		return new FakeLockSet($this, array_combine($names, $locks));
 	}
 
@@ -106,12 +107,13 @@ final class FakeClient implements LockProvider
 		return $held;
 	}
 
-	public function inspect(string $name): array
+	public function inspect(string $name, bool $details = false): array
 	{
 		$holders = array_map(fn (array $holder): array => [
 			'token' => $holder['token'],
 			'remaining' => ($holder['until'] - $this->now()) / 1e6,
 			'permits' => $holder['permits'],
+			...($details ? Details::describe($holder['token'], $holder['record'] ?? '') : []),
 		], array_values($this->ask($name)));
 		$shared = ($holders[0]['permits'] ?? 0) > 0;
 		return [
@@ -120,6 +122,10 @@ final class FakeClient implements LockProvider
 			'remaining' => $holders === [] ? null : max(array_column($holders, 'remaining')),
 			'fence' => $this->fences[$name] ?? null,
 			'waiters' => false,
+			...($details ? [
+				'details' => $shared ? null : $holders[0]['details'] ?? null,
+				'minHold' => !$shared && ($holders[0]['minHold'] ?? false),
+			] : []),
 		] + ($shared ? ['holders' => $holders] : []);
 	}
 
@@ -198,13 +204,16 @@ final class FakeClient implements LockProvider
 	 * @internal
 	 * @param int|null $fence of the owner, if others may have the token
 	 */
-	public function free(string $name, #[\SensitiveParameter] string $token, ?int $fence = null): bool
+	public function free(string $name, #[\SensitiveParameter] string $token, ?int $fence = null, int $hold = 0): bool
 	{
 		$holder = $this->ask($name)[$token] ?? null;
 		if ($holder === null || $fence !== null && $fence !== $holder['fence']) {
 			return false;
 		}
 		unset($this->holders[$name][$token]);
+		if ($hold > 0) {
+			$this->holders[$name]["minhold:$token"] = ['token' => "minhold:$token", 'until' => $this->now() + $hold] + $holder;
+		}
 		$this->log[] = "released $name";
 		return true;
 	}
@@ -232,13 +241,19 @@ final class FakeClient implements LockProvider
 		unset($this->holders[$name][$token]);
 	}
 
+	/** @internal */
+	public function storeDetails(string $name, #[\SensitiveParameter] string $token, ?string $label): void
+	{
+		$this->holders[$name][$token]['record'] = $label === null ? '' : $this->now() . Details::arguments($label)[0];
+	}
+
 	private function register(FakeLock $lock): FakeLock
 	{
 		$this->locks[$lock] = true;
 		return $lock;
 	}
 
-	/** @return array<string, array{token: string, fence: int, until: int, permits: int}> who holds the lock now */
+	/** @return array<string, array{token: string, fence: int, until: int, permits: int, record?: string}> who holds the lock now */
 	private function ask(string $name): array
 	{
 		Keys::of('', $name);
@@ -254,6 +269,6 @@ final class FakeClient implements LockProvider
 	{
 		$fence = $this->fences[$name] = self::$lastFence = max(self::$lastFence + 1, $this->now());
 		$this->log[] = "acquired $name";
-		return $this->holders[$name][$token] = compact('token', 'fence', 'until', 'permits');
+		return $this->holders[$name][$token] = compact('token', 'fence', 'until', 'permits') + ($this->holders[$name][$token] ?? []);
 	}
 }

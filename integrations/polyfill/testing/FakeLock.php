@@ -11,7 +11,9 @@ use RedisLock\LostException;
 use RedisLock\NotAcquiredException;
 use RedisLock\Polyfill\Check;
 use RedisLock\Polyfill\Checkpoints;
+use RedisLock\Polyfill\Details;
 use RedisLock\Polyfill\Keys;
+use RedisLock\Polyfill\MinHold;
 use RedisLock\ReadWriteMutex;
 use RedisLock\RedisLockError;
 use Throwable;
@@ -20,6 +22,7 @@ use Throwable;
 final class FakeLock implements CountingSemaphore, ReadWriteMutex
 {
 	use Checkpoints;
+	use MinHold;
 
 	/** @var array{token: string, fence: int, until: int, permits: int}|null what this object holds, or has held until its lease ended */
 	private ?array $owned = null;
@@ -48,6 +51,7 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 		public readonly float $ttl,
 		private readonly bool $autoRelease,
 		float|bool $renewFor,
+		private readonly string|false|null $label = null,
 		private readonly int $limit = 0,
 		private readonly int $weight = 0,
 	) {
@@ -90,7 +94,7 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 	{
 		Check::token($token);
 		$this->requireFree('attach');
-		return $this->own($this->client->attach($this->name, $token, $this->lease, $this->renewFor, $this->weight), true);
+		return $this->begin($this->client->attach($this->name, $token, $this->lease, $this->renewFor, $this->weight), true);
 	}
 
 	public function renew(float|bool|null $ttl = null): bool
@@ -101,11 +105,12 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 		return $until !== null;
 	}
 
-	public function release(bool $confirm = true): bool
+	public function release(bool $confirm = true, float|bool $minHold = 0.0): bool
 	{
+		$this->setMinHold(Check::minHold($minHold));
 		$isSure = !$confirm && $this->isHeld();
 		$released = $this->owned !== null
-			&& $this->client->free($this->name, $this->owned['token'], $this->isTokenKnown ? $this->owned['fence'] : null);
+			&& $this->client->free($this->name, $this->owned['token'], $this->isTokenKnown ? $this->owned['fence'] : null, 1000 * $this->minHoldLeft());
 		$this->owned = null;
 		$this->isGivenUp = true;
 		return $released || $isSure;
@@ -132,19 +137,21 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 		return $this->isHeld() ? $this->owned['token'] : null;
 	}
 
-	public function synchronized(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0): mixed
+	public function synchronized(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0, float|bool $minHold = 0.0): mixed
 	{
 		Check::grace($grace);
-		return $this->synchronize('synchronized', $callback, $wait, $this->weight);
+		$minHold = Check::minHold($minHold);
+		return $this->synchronize('synchronized', $callback, $wait, $minHold, $this->weight);
 	}
 
-	public function synchronizedRead(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0): mixed
+	public function synchronizedRead(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0, float|bool $minHold = 0.0): mixed
 	{
 		Check::grace($grace);
-		return $this->synchronize('synchronizedRead', $callback, $wait, 1);
+		$minHold = Check::minHold($minHold);
+		return $this->synchronize('synchronizedRead', $callback, $wait, $minHold, 1);
 	}
 
-	private function synchronize(string $method, callable $callback, float|bool $wait, int $permits): mixed
+	private function synchronize(string $method, callable $callback, float|bool $wait, float $minHold, int $permits): mixed
 	{
 		if ($this->take($method, $wait, null, $permits) === null) {
 			throw new NotAcquiredException("Lock \"$this->name\": somebody else held it until the end of the wait");
@@ -155,7 +162,7 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 			$this->giveBack();
 			throw $problem;
 		}
-		return $this->isGivenUp || $this->giveBack() ? $result : throw $this->lost('we no longer owned it when the callback returned', $result);
+		return $this->isGivenUp || $this->giveBack($minHold) ? $result : throw $this->lost('we no longer owned it when the callback returned', $result);
 	}
 
 	public function guard(callable $callback, float|bool $grace = 0.0): mixed
@@ -221,7 +228,7 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 		$wait = FakeClient::time('wait', $wait, 0.0, RedisLock::MAX_WAIT);
 		$this->requireFree($method);
 		$this->giveBack();
-		return $this->own(
+		return $this->begin(
 			$this->client->take($this->name, $token ?? bin2hex(random_bytes(16)), $this->lease, $wait, $this->limit, $permits),
 			$token !== null,
 		);
@@ -241,6 +248,16 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 			$this->owned = null;
 		}
 		return $this->own($turned, $this->isTokenKnown);
+	}
+
+	/** @param array{token: string, fence: int, until: int, permits: int}|null $granted */
+	private function begin(?array $granted, bool $isTokenKnown): ?int
+	{
+		if ($granted !== null) {
+			$this->restartMinHold();
+			$this->client->storeDetails($this->name, $granted['token'], Details::label($this->label, $this->renewFor > 0));
+		}
+		return $this->own($granted, $isTokenKnown);
 	}
 
 	/** @param array{token: string, fence: int, until: int, permits: int}|null $granted */
@@ -265,10 +282,10 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 	 * @internal
 	 * @return bool false: it was not ours any more. If Redis cannot be asked, the lease ends the lock
 	 */
-	public function giveBack(): bool
+	public function giveBack(float $minHold = 0.0): bool
 	{
 		try {
-			return $this->release();
+			return $this->release(true, $minHold);
 		} catch (FailureException) {
 			$this->owned['until'] = 0;
 			return true;

@@ -40,19 +40,27 @@ final class FakeLockSet implements MutexSet
 			}
 		} while (!$this->renew());
 		$this->beginOwnership();
+		$this->restartMinHolds();
 		return $this->fences();
 	}
 
-	public function synchronized(callable $callback, float|bool $wait = 0.0, float|bool $grace = 0.0): mixed
-	{
+	public function synchronized(
+		callable $callback,
+		float|bool $wait = 0.0,
+		float|bool $grace = 0.0,
+		float|bool $minHold = 0.0,
+	): mixed {
 		Check::grace($grace);
+		$minHold = Check::minHold($minHold);
 		if ($this->acquire($wait) === null) {
 			throw new NotAcquiredException('Somebody else held one of the locks until the end of the wait');
 		}
+		$hold = 0.0;
 		try {
 			$result = $this->guard($callback);
+			$hold = $minHold;
 		} finally {
-			$wasHeld = $this->isGivenUp || $this->giveBack();
+			$wasHeld = $this->isGivenUp || $this->giveBack($hold);
 			$this->isGivenUp = true;
 		}
 		return $wasHeld ? $result : throw self::lostAtReturn($result);
@@ -64,9 +72,9 @@ final class FakeLockSet implements MutexSet
 	}
 
 	/** @return bool false: at least one was no longer ours */
-	private function giveBack(): bool
+	private function giveBack(float $minHold = 0.0): bool
 	{
-		$released = array_map(fn (FakeLock $lock): bool => $lock->giveBack(), array_reverse($this->locks));
+		$released = array_map(fn (FakeLock $lock): bool => $lock->giveBack($minHold), array_reverse($this->locks));
 		return !in_array(false, $released, true);
 	}
 }

@@ -56,6 +56,23 @@ final class FakeClientTest extends TestCase
 		return self::$server->client($this->name() . ':', timeout: 5.0, retryFor: 0.0);
 	}
 
+	/** tests/php/holder runs the same checks on real locks. */
+	public function testMinimumHoldAndHolderDetails(): void
+	{
+		require_once __DIR__ . '/../../../tests/php/holder/holder.inc';
+		$this->expectOutputString('');
+		check_provider($client = new FakeClient());
+
+		foreach (KINDS as $kind) {
+			$lock = take($client, $kind, "timed:$kind");
+			$client->advance(10.0);
+			$lock->release(minHold: 100.0);
+			$this->assertSame(90.0, $client->inspect("timed:$kind")['remaining']);
+			$client->advance(90.0);
+			$this->assertNotNull($lock->acquire());
+		}
+	}
+
 	private function pass(float $seconds): void
 	{
 		// A lease ends a little later in Redis than here.

@@ -116,7 +116,8 @@ void rl_prelude_note_release(const rl_prelude *prelude, const rl_call *call, con
 	rl_command exact;
 
 	if (!frees_any_holder(call, command)) {
-		if (runs(command, RL_SCRIPT_RELEASE) || runs(command, RL_SCRIPT_PERMIT_RELEASE)) {
+		if (runs(command, RL_SCRIPT_RELEASE) || runs(command, RL_SCRIPT_PERMIT_RELEASE) || runs(command, RL_SCRIPT_HOLD)
+			|| runs(command, RL_SCRIPT_PERMIT_HOLD)) {
 			rl_masters_note_release(call->client->masters, command, moment);
 		}
 		return;

@@ -115,6 +115,7 @@ static rl_scheduled *copy_lease(const rl_lock *lock)
 	lease->keys.lock = copy_to(&texts, lock->keys.lock);
 	lease->keys.holders = copy_to(&texts, holders);
 	lease->keys.weight = lock->keys.weight;
+	lease->keys.has_details = lock->keys.has_details;
 	lease->token = copy_to(&texts, rl_slice_make(lock->token, lock->token_length));
 	lease->lease_ms = lock->lease_ms;
 	lease->group = lock->account.group;

@@ -78,6 +78,8 @@ void rl_account_acquire(rl_lock *lock, rl_before before, const rl_client *client
 	int64_t moment;
 
 	if (stats == NULL) {
+		/* A minimum hold counts from here. */
+		account->since = now(client);
 		return;
 	}
 	rl_stats_count(stats, account->group, RL_COUNT_ATTEMPTS);
@@ -104,6 +106,7 @@ void rl_account_attach(rl_lock *lock, rl_before before, const rl_client *client,
 	rl_stats *stats = client->runtime->stats;
 
 	if (stats == NULL) {
+		lock->account.since = now(client);
 		return;
 	}
 	if (status == RL_OK) {

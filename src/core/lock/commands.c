@@ -25,7 +25,24 @@ void rl_command_recheck(rl_command *command, const rl_keys *keys, rl_slice ticke
 	rl_command_add_number(command, keys->limit);
 }
 
-void rl_command_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence)
+/* The fourth argument of both release scripts. With a minimum hold, other scripts take the same arguments. */
+static void add_hold(rl_command *command, const rl_keys *keys)
+{
+	while (command->argument_count < 3) {
+		rl_command_add(command, rl_slice_make("", 0));
+	}
+	rl_command_add_number(command, keys->hold_ms);
+	if (keys->hold_ms > 0) {
+		const rl_command release = *command;
+
+		/* A hold wakes nobody, so it needs only the keys that exist. Then it also works while their slot moves. */
+		rl_command_reduce(&release, command);
+		command->script = rl_script_get(keys->weight > 0 ? RL_SCRIPT_PERMIT_HOLD : RL_SCRIPT_HOLD);
+		command->lasting = true;
+	}
+}
+
+static inline void begin_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence)
 {
 	if (keys->weight > 0) {
 		rl_command_init_for_permits(command, RL_SCRIPT_PERMIT_RELEASE, keys);
@@ -41,6 +58,31 @@ void rl_command_release(rl_command *command, const rl_keys *keys, rl_slice token
 	}
 }
 
+void rl_command_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence)
+{
+	begin_release(command, keys, token, fence);
+	if (keys->has_details || keys->hold_ms > 0) {
+		add_hold(command, keys);
+	}
+}
+
+void rl_command_release_on_node(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence,
+	int64_t other_fence)
+{
+	begin_release(command, keys, token, fence);
+	if (fence == 0) {
+		rl_command_add(command, rl_slice_make("", 0));
+	}
+	if (other_fence > 0) {
+		rl_command_add_number(command, other_fence);
+	} else {
+		rl_command_add(command, rl_slice_text("smaller"));
+	}
+	if (keys->has_details || keys->hold_ms > 0) {
+		add_hold(command, keys);
+	}
+}
+
 void rl_command_renew(rl_command *command, const rl_keys *keys, rl_slice token, int64_t lease_ms)
 {
 	rl_command_init_script(command, keys->weight > 0 ? RL_SCRIPT_PERMIT_RENEW : RL_SCRIPT_RENEW);
@@ -53,6 +95,9 @@ void rl_command_renew(rl_command *command, const rl_keys *keys, rl_slice token, 
 	rl_command_add_number(command, lease_ms);
 	if (keys->weight > 0) {
 		rl_command_add_number(command, keys->weight);
+	}
+	if (keys->has_details) {
+		rl_command_add(command, rl_slice_text("details"));
 	}
 }
 
@@ -95,6 +140,22 @@ rl_request_outcome rl_renewal_read(const rl_reply *reply, int64_t *left_ms)
 		return RL_REQUEST_NO;
 	}
 	return rl_reply_number(reply, 1, 0, INT64_MAX / 2000, left_ms) ? RL_REQUEST_YES : RL_REQUEST_UNKNOWN;
+}
+
+static bool copy_text(rl_buffer *to, const rl_reply *reply, int i)
+{
+	const rl_slice text = i < reply->element_count && reply->elements[i].type == RL_REPLY_STRING
+		? rl_reply_text(reply, &reply->elements[i]) : rl_slice_make("", 0);
+
+	return text.length == 0 || rl_buffer_append(to, text.data, text.length);
+}
+
+bool rl_inspection_copy_texts(rl_inspection *inspection, const rl_reply *reply)
+{
+	const rl_slice token = rl_reply_text(reply, &reply->elements[1]);
+
+	return rl_buffer_append(&inspection->token, token.data, token.length) && copy_text(&inspection->holders, reply, 6)
+		&& copy_text(&inspection->details, reply, 7);
 }
 
 bool rl_inspection_read(rl_inspection *inspection, const rl_reply *reply)

@@ -93,6 +93,7 @@ static void build_acquire(const rl_call *call, const rl_request *request, rl_com
 	for (int i = 0; i < lock->unanswered_count - 1; i++) {
 		rl_command_add(command, rl_slice_make(lock->unanswered[i], RL_TOKEN_LENGTH));
 	}
+	rl_command_add_details(command, lock);
 }
 
 static rl_request_outcome read_acquire(const rl_reply *reply, int64_t *fence)

@@ -14,8 +14,20 @@ void rl_command_init_for_permits(rl_command *command, rl_script_id script, const
 /* Refreshes the queue entry of a ticket. With one more argument it removes the entry, see permit_poke.lua. */
 void rl_command_recheck(rl_command *command, const rl_keys *keys, rl_slice ticket);
 
+/* The last argument of every script that grants a lock. */
+static inline void rl_command_add_details(rl_command *command, const rl_lock *lock)
+{
+	if (lock->keys.has_details) {
+		rl_command_add(command, lock->details);
+	}
+}
+
 /* fence: compared as well; 0: not. Of permits it never is, because nobody else has their token. */
 void rl_command_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence);
+
+/* For a node of a quorum. other_fence: also the holder's; 0: every smaller fence is. */
+void rl_command_release_on_node(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence,
+	int64_t other_fence);
 
 void rl_command_renew(rl_command *command, const rl_keys *keys, rl_slice token, int64_t lease_ms);
 
@@ -33,5 +45,8 @@ rl_request_outcome rl_renewal_read(const rl_reply *reply, int64_t *left_ms);
 
 /* Reads the answer of the script inspect, all but the token. False: it has another shape. */
 bool rl_inspection_read(rl_inspection *inspection, const rl_reply *reply);
+
+/* Copies the token, the holders and the details of that answer. False: no memory. */
+bool rl_inspection_copy_texts(rl_inspection *inspection, const rl_reply *reply);
 
 #endif

@@ -27,6 +27,8 @@ typedef struct rl_keys {
 	rl_slice queue;   /* the sorted set of waiters with a ticket */
 	rl_slice deadlines; /* when their entries expire */
 	char *permit_memory;
+	bool has_details; /* scripts also renew, delete or read the holder's details */
+	int64_t hold_ms;  /* for how long a release keeps others out; 0: it frees the lock */
 } rl_keys;
 
 /*

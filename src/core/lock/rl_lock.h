@@ -31,6 +31,8 @@ typedef struct rl_lock {
 	rl_keys keys;
 	int64_t lease_ms;
 	bool self_renewing;               /* it will be renewed in the background, so it may be held for long */
+	rl_slice details;                 /* stored with each grant if keys.has_details; borrowed */
+	int64_t hold_until;               /* the end of the minimum hold, while keys.hold_ms > 0 */
 	/* The ownership: NULL when there is none. It is kept beyond the end of the lease, until Redis was asked. */
 	char *token;
 	size_t token_length;

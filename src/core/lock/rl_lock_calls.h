@@ -26,6 +26,12 @@ rl_status rl_lock_turn(rl_lock *lock, const rl_client *client, bool shared, rl_e
 /* RL_NO: no longer ours. After a failure the lease from before still stands. */
 rl_status rl_lock_renew(rl_lock *lock, const rl_client *client, int64_t lease_ms, rl_error *error);
 
+/*
+ * Whichever release ends the present ownership of these locks keeps others out until hold_ms after the last of them was
+ * acquired. That includes a destructor's retry of a release that failed.
+ */
+void rl_lock_set_min_hold(rl_lock *locks, int count, const rl_client *client, int64_t hold_ms);
+
 /* RL_OK: we gave it back. RL_NO: it was no longer ours. */
 rl_status rl_lock_release(rl_lock *lock, const rl_client *client, rl_error *error);
 

@@ -21,6 +21,8 @@ typedef struct rl_inspection {
 	 * Only if the keys are made for permits. Freed by the caller.
 	 */
 	rl_buffer holders;
+	/* With keys.has_details, for each holder: the length of its record, a space, the record. Freed by the caller. */
+	rl_buffer details;
 } rl_inspection;
 
 /* More about a release than its status. */

@@ -159,7 +159,7 @@ bool rl_command_reduce(const rl_command *command, rl_command *reduced)
 	enum { HOLDERS_KEY = 4 };
 	const bool permits = command->script == rl_script_get(RL_SCRIPT_PERMIT_RELEASE);
 	/* The second key holds the permits, or the fence if the release has one to compare. */
-	const int needed = permits || command->argument_count > 1 ? 2 : 1;
+	const int needed = permits || (command->argument_count > 1 && command->arguments[1].length > 0) ? 2 : 1;
 
 	if ((!permits && command->script != rl_script_get(RL_SCRIPT_RELEASE)) || command->key_count <= needed) {
 		return false;

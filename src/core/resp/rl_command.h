@@ -11,7 +11,7 @@ enum {
 	RL_COMMAND_KEYS = 7,
 	/* The most unanswered sends that a lock remembers, the one under way included, which names all the others. */
 	RL_MAX_UNANSWERED = 16,
-	RL_COMMAND_ARGUMENTS = 8 + RL_MAX_UNANSWERED,
+	RL_COMMAND_ARGUMENTS = 9 + RL_MAX_UNANSWERED,
 	/* 19 digits, a sign and a terminator. */
 	RL_NUMBER_SIZE = 21
 };

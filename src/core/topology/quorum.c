@@ -32,11 +32,7 @@ bool rl_quorum_node_key(const rl_client *client, rl_buffer *key)
 /* By the holder. Nodes outside of its majority may store a smaller fence. */
 static void build_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence)
 {
-	rl_command_release(command, keys, token, fence);
-	if (fence == 0) {
-		rl_command_add(command, rl_slice_make("", 0));
-	}
-	rl_command_add(command, rl_slice_text("smaller"));
+	rl_command_release_on_node(command, keys, token, fence, 0);
 }
 
 static void build(rl_round *round, int i, rl_question which, rl_command *command)
@@ -65,6 +61,8 @@ static void build(rl_round *round, int i, rl_question which, rl_command *command
 	rl_command_add(command, rl_slice_text(run_id));
 	if (question->mode != NULL) {
 		rl_command_add(command, rl_slice_text(question->mode));
+	} else if (question->keys->has_details) {
+		rl_command_add(command, rl_slice_text("details"));
 	}
 }
 
@@ -73,14 +71,12 @@ static void read_inspection(rl_round *round, int i, const rl_reply *reply)
 	question *question = round->operation;
 	rl_inspection *inspection = &question->inspections[i];
 	int64_t sits_out;
-	rl_slice token;
 
 	if (!rl_inspection_read(inspection, reply) || !rl_reply_number(reply, 5, 0, INT64_MAX, &sits_out)) {
 		rl_round_reject(round, i, "unexpected answer to a script of redislock");
 		return;
 	}
-	token = rl_reply_text(reply, &reply->elements[1]);
-	if (!rl_buffer_append(&inspection->token, token.data, token.length)) {
+	if (!rl_inspection_copy_texts(inspection, reply)) {
 		rl_round_reject(round, i, "out of memory");
 		return;
 	}
@@ -254,6 +250,7 @@ static int find_holder(const question *question, const rl_round *round)
 static void summarize(question *question, rl_round *round, rl_inspection *inspection)
 {
 	int holder = find_holder(question, round);
+	rl_inspection *newest = NULL;
 
 	for (int i = 0; i < round->count; i++) {
 		rl_inspection *each = &question->inspections[i];
@@ -267,8 +264,16 @@ static void summarize(question *question, rl_round *round, rl_inspection *inspec
 		if (round->votes[i].verdict == RL_VOTE_YES && !same) {
 			round->votes[i].verdict = RL_VOTE_NO;
 		}
+		/* A node that missed a takeover has the same token, with the earlier holder's fence and details. */
+		if (round->votes[i].verdict == RL_VOTE_YES && (newest == NULL || each->fence > newest->fence)) {
+			newest = each;
+		}
 		/* No time to live is the longest. */
 		round->votes[i].left_ms = each->remaining_ms < 0 ? INT64_MAX : each->remaining_ms;
+	}
+	if (newest != NULL) {
+		inspection->details = newest->details;
+		newest->details = (rl_buffer) {0};
 	}
 	if (holder >= 0) {
 		int64_t left_ms = rl_round_left(round);
@@ -316,6 +321,8 @@ static rl_status inspect(rl_call *call, const rl_keys *keys, rl_inspection *insp
 	rl_round_end(&round, NULL);
 	for (int i = 0; i < round.count; i++) {
 		rl_buffer_free(&inspections[i].token);
+		rl_buffer_free(&inspections[i].holders);
+		rl_buffer_free(&inspections[i].details);
 	}
 	rl_buffer_free(&node_key);
 	return status;

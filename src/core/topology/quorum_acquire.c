@@ -16,7 +16,7 @@ enum {
 
 /* One attempt: one token on all nodes, and each node is asked once. */
 typedef struct attempt {
-	const rl_keys *keys;
+	const rl_lock *lock;
 	rl_slice token;
 	rl_slice node_key;
 	bool attach;               /* the token holds the lock already */
@@ -39,8 +39,8 @@ static void build(rl_round *round, int i, rl_question question, rl_command *comm
 	} else {
 		rl_command_init_script(command, attempt->attach ? RL_SCRIPT_QUORUM_ATTACH : RL_SCRIPT_QUORUM_ACQUIRE);
 	}
-	rl_command_add_key(command, attempt->keys->lock);
-	rl_command_add_key(command, attempt->keys->fence);
+	rl_command_add_key(command, attempt->lock->keys.lock);
+	rl_command_add_key(command, attempt->lock->keys.fence);
 	rl_command_add_key(command, attempt->node_key);
 	rl_command_add(command, attempt->token);
 	if (question == RL_ASK_RAISE) {
@@ -61,6 +61,7 @@ static void build(rl_round *round, int i, rl_question question, rl_command *comm
 			rl_command_add(command, rl_slice_make("", 0));
 		}
 	}
+	rl_command_add_details(command, attempt->lock);
 }
 
 static void answer(rl_round *round, int i, const rl_reply *reply)
@@ -220,16 +221,15 @@ static bool undo(rl_round *round, int i, rl_command *command)
 		return false;
 	}
 	if (!attempt->chosen) {
-		rl_command_release(command, attempt->keys, attempt->token, 0);
+		rl_command_release(command, &attempt->lock->keys, attempt->token, 0);
 	} else if (vote->fence == 0) {
 		/* It is somebody else's by now. */
 		return false;
+	} else if (vote->raise > 0) {
+		/* The raise may have been run, or refused. */
+		rl_command_release_on_node(command, &attempt->lock->keys, attempt->token, vote->raise, vote->fence);
 	} else {
-		rl_command_release(command, attempt->keys, attempt->token, vote->raise > 0 ? vote->raise : vote->fence);
-		if (vote->raise > 0) {
-			/* The raise may have been run, or refused. */
-			rl_command_add_number(command, vote->fence);
-		}
+		rl_command_release(command, &attempt->lock->keys, attempt->token, vote->fence);
 	}
 	rl_stats_count_wire(round->call->runtime->stats, RL_COUNT_ORPHANS);
 	return true;
@@ -343,7 +343,7 @@ rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen
 	do {
 		char token[RL_TOKEN_LENGTH];
 		attempt attempt = {
-			.keys = &lock->keys,
+			.lock = lock,
 			.token = chosen != NULL ? *chosen : rl_slice_make(token, sizeof(token)),
 			.node_key = rl_slice_make(node_key.data, node_key.length),
 			.chosen = chosen != NULL,
@@ -366,7 +366,7 @@ rl_status rl_quorum_attach(rl_lock *lock, rl_call *call, rl_slice token)
 {
 	rl_buffer node_key = {0};
 	attempt attempt = {
-		.keys = &lock->keys,
+		.lock = lock,
 		.token = token,
 		.attach = true,
 		.chosen = true,

@@ -48,6 +48,7 @@ static rl_status send_attach(rl_lock *lock, rl_call *call, rl_slice token, rl_ex
 		rl_command_add_number(&command, lock->lease_ms);
 		rl_command_add_number(&command, rl_lease_retention(call->client->retention_ms, lock->lease_ms));
 		rl_command_add(&command, rl_slice_make(lock->attach_number, sizeof(lock->attach_number)));
+		rl_command_add_details(&command, lock);
 		status = rl_call_run(call, &command, RL_REPEATABLE, exchange, &repeats);
 		if (status != RL_OK) {
 			return status;
@@ -225,12 +226,14 @@ static rl_status inspect(rl_call *call, const rl_keys *keys, rl_inspection *insp
 	rl_command command;
 	rl_exchange exchange;
 	rl_status status;
-	rl_slice token, holders;
 	int repeats;
 
 	rl_command_inspect(&command, keys);
 	if (keys->weight > 0) {
 		rl_command_add_key(&command, keys->holders);
+	}
+	if (keys->has_details) {
+		rl_command_add(&command, rl_slice_text("details"));
 	}
 	status = rl_call_run(call, &command, RL_REPEATABLE, &exchange, &repeats);
 	if (status != RL_OK) {
@@ -239,11 +242,7 @@ static rl_status inspect(rl_call *call, const rl_keys *keys, rl_inspection *insp
 	if (!rl_inspection_read(inspection, exchange.reply)) {
 		return rl_call_reject(call, &exchange);
 	}
-	token = rl_reply_text(exchange.reply, &exchange.reply->elements[1]);
-	holders = exchange.reply->element_count < 7 ? rl_slice_make("", 0)
-		: rl_reply_text(exchange.reply, &exchange.reply->elements[6]);
-	if (!rl_buffer_append(&inspection->token, token.data, token.length)
-			|| !rl_buffer_append(&inspection->holders, holders.data, holders.length)) {
+	if (!rl_inspection_copy_texts(inspection, exchange.reply)) {
 		status = rl_error_set(call->error, RL_SYSTEM, "out of memory");
 	}
 	rl_call_finish(call, &exchange);

@@ -108,7 +108,7 @@ static void build(const attempt *attempt, rl_slice token, rl_command *command)
 	}
 	rl_command_add(command, token);
 	rl_command_add_number(command, lock->lease_ms);
-	if (!brief || retention != RL_LEASE_RETENTION_MS) {
+	if (!brief || retention != RL_LEASE_RETENTION_MS || lock->keys.has_details) {
 		rl_command_add_number(command, retention);
 	}
 	if (brief) {
@@ -293,6 +293,7 @@ static finding try_once(attempt *attempt)
 		} else {
 			build(attempt, token, &command);
 		}
+		rl_command_add_details(&command, attempt->lock);
 		rl_call_exchange(call, &command, &exchange);
 		switch (exchange.outcome) {
 			case RL_ANSWERED:

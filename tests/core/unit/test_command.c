@@ -157,12 +157,12 @@ static void the_longest_command_fits(void **state)
 		rl_command_add_key(&command, rl_slice_make(large, 100000));
 	}
 	for (int i = 0; i < RL_COMMAND_ARGUMENTS; i++) {
-		rl_command_add(&command, rl_slice_make(large, i % 2 == 0 ? 100000 : 0));
+		rl_command_add(&command, rl_slice_make(large, (RL_COMMAND_ARGUMENTS - i) % 2 == 0 ? 100000 : 0));
 	}
 	assert_true(rl_command_write(&command, RL_BY_TEXT, &buffer));
 	assert_true(buffer.length <= buffer.capacity);
 	end = buffer.data + buffer.length;
-	assert_memory_equal(buffer.data, "*34\r\n$4\r\nEVAL\r\n", 15);
+	assert_memory_equal(buffer.data, "*35\r\n$4\r\nEVAL\r\n", 15);
 	assert_memory_equal(end - 6, "$0\r\n\r\n", 6);
 	rl_buffer_free(&buffer);
 	free(large);

@@ -83,6 +83,30 @@ function check_takeover(Worker $loser, Worker $winner, string $what): void
 	same(true, $winner->ask('$lock->release()'), "$what: the winner still had it");
 }
 
+/** A released worker respects a minimum hold, and is never shown with an earlier holder's details. */
+function check_holder(Worker $old, Worker $new, array $kinds, string $what): void
+{
+	foreach (array_intersect($kinds, ['lock', 'set', 'reader', 'permits']) as $kind) {
+		check($new->ask(take($kind, 60.0)) > 0 && $new->ask('$lock->release(minHold: 600.0)'), "$what: $kind is held");
+		same(null, $old->ask(take($kind === 'reader' ? 'lock' : $kind)), "$what: a $kind's hold keeps it out");
+		same(true, $old->ask('[$client->forceRelease("a"), $client->forceRelease("b")][0]'), "$what: it ends the hold");
+	}
+	$label = '(($seen = $client->inspect("c", true))["holders"][0] ?? $seen)["details"]["label"] ?? null';
+	$again = ' && $lock->acquire(60.0, "same")';
+	$takeovers = ['$client->release("c", "same")' . $again, '$client->forceRelease("c")' . $again, '$lock->attach("same")'];
+	$cases = array_map(fn ($takeover) => [$takeover, ''], $takeovers);
+	in_array('reader', $kinds, true) && $cases[] = [$takeovers[1], ' && $lock->downgrade()'];
+	foreach ($cases as [$takeover, $then]) {
+		same(true, $new->ask('($lock = $client->lock("c", 100.0, false, label: "new"))' . $again . $then), $what);
+		$old->ask('$client->renew("c", "same", 110.0)');
+		same('new', $new->ask($label), "$what: the details survive its renewal");
+		same(true, $old->ask("(\$lock = \$client->lock('c', 120.0)) && $takeover$then"), "$what: $takeover");
+		$new->ask('$lock->renew()');
+		same(null, $new->ask($label), "$what: no details after $takeover$then");
+		$old->ask('$client->forceRelease("c")');
+	}
+}
+
 /** @param ?RespConnection $master where waiters queue; a quorum has no queue */
 function check_fleet(string $where, string $dsn, ?RespConnection $master, array $versions, array $kinds): void
 {
@@ -104,6 +128,7 @@ function check_fleet(string $where, string $dsn, ?RespConnection $master, array 
 		in_array('reader', $kinds, true) && check_upgrade($peers[$one], $peers[$two], $what);
 		in_array('renewing lock', $kinds, true) && check_takeover($peers[$one], $peers[$two], $what);
 	}
+	check_holder($peers[0], $peers[1], $kinds, "$where, {$versions[0]->name} beside {$versions[1]->name}");
 }
 
 [$old, $new] = [Version::lastRelease(), Version::current()];
