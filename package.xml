@@ -40,6 +40,7 @@ See CHANGELOG.md.
   <file name="docs/api.md" role="doc"/>
   <file name="docs/cli.md" role="doc"/>
   <file name="docs/configuration.md" role="doc"/>
+  <file name="docs/event-loops.md" role="doc"/>
   <file name="docs/failover.md" role="doc"/>
   <file name="docs/fence-guard.md" role="doc"/>
   <file name="docs/fencing.md" role="doc"/>
@@ -114,10 +115,12 @@ See CHANGELOG.md.
   <file name="src/core/call/rl_prelude.h" role="src"/>
   <file name="src/core/call/rl_request.h" role="src"/>
   <file name="src/core/call/rl_runtime.h" role="src"/>
+  <file name="src/core/call/rl_scheduler.h" role="src"/>
   <file name="src/core/call/rl_sentinels.h" role="src"/>
   <file name="src/core/call/routes.c" role="src"/>
   <file name="src/core/call/sentinels.c" role="src"/>
   <file name="src/core/call/slots.c" role="src"/>
+  <file name="src/core/call/suspend.c" role="src"/>
   <file name="src/core/call/unawaited.c" role="src"/>
   <file name="src/core/keeper/keeper.c" role="src"/>
   <file name="src/core/keeper/renewer.c" role="src"/>
@@ -129,6 +132,7 @@ See CHANGELOG.md.
   <file name="src/core/lock/commands.c" role="src"/>
   <file name="src/core/lock/kept.c" role="src"/>
   <file name="src/core/lock/keys.c" role="src"/>
+  <file name="src/core/lock/line.c" role="src"/>
   <file name="src/core/lock/lock.c" role="src"/>
   <file name="src/core/lock/lock_batch.c" role="src"/>
   <file name="src/core/lock/lock_calls.c" role="src"/>
@@ -138,6 +142,7 @@ See CHANGELOG.md.
   <file name="src/core/lock/rl_kept.h" role="src"/>
   <file name="src/core/lock/rl_keys.h" role="src"/>
   <file name="src/core/lock/rl_lease.h" role="src"/>
+  <file name="src/core/lock/rl_line.h" role="src"/>
   <file name="src/core/lock/rl_lock.h" role="src"/>
   <file name="src/core/lock/rl_lock_batch.h" role="src"/>
   <file name="src/core/lock/rl_lock_calls.h" role="src"/>
@@ -272,10 +277,14 @@ See CHANGELOG.md.
   <file name="src/php/runtime.h" role="src"/>
   <file name="src/php/safe_point.c" role="src"/>
   <file name="src/php/safe_point.h" role="src"/>
+  <file name="src/php/scheduler.c" role="src"/>
+  <file name="src/php/scheduler.h" role="src"/>
   <file name="src/php/servers.c" role="src"/>
   <file name="src/php/servers.h" role="src"/>
   <file name="src/php/settings.c" role="src"/>
   <file name="src/php/settings.h" role="src"/>
+  <file name="src/php/watched_stream.c" role="src"/>
+  <file name="src/php/watched_stream.h" role="src"/>
   <file name="stubs/redislock.stub.php" role="src"/>
   <file name="tests/php/acquire/after_own_expiry.phpt" role="test"/>
   <file name="tests/php/acquire/basic.phpt" role="test"/>
@@ -434,6 +443,17 @@ See CHANGELOG.md.
   <file name="tests/php/fence/names_are_independent.phpt" role="test"/>
   <file name="tests/php/fence/order_64_processes.phpt" role="test"/>
   <file name="tests/php/fence/retention.phpt" role="test"/>
+  <file name="tests/php/fibers/cancel.phpt" role="test"/>
+  <file name="tests/php/fibers/crowd.phpt" role="test"/>
+  <file name="tests/php/fibers/deployments.phpt" role="test"/>
+  <file name="tests/php/fibers/faults.phpt" role="test"/>
+  <file name="tests/php/fibers/late_loop.phpt" role="test"/>
+  <file name="tests/php/fibers/loop.inc" role="test"/>
+  <file name="tests/php/fibers/many_names.phpt" role="test"/>
+  <file name="tests/php/fibers/order.phpt" role="test"/>
+  <file name="tests/php/fibers/plain_loop.inc" role="test"/>
+  <file name="tests/php/fibers/process_ends.phpt" role="test"/>
+  <file name="tests/php/fibers/scheduler.phpt" role="test"/>
   <file name="tests/php/holder/deployments.phpt" role="test"/>
   <file name="tests/php/holder/faults.phpt" role="test"/>
   <file name="tests/php/holder/holder.inc" role="test"/>

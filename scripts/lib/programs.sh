@@ -102,6 +102,7 @@ name_integrations() {
 	done
 	program "integrations/symfony" "$root/integrations/symfony/test"
 	program "integrations/symfony on the polyfill" "$root/integrations/symfony/test" --polyfill --filter 'LockStoreTest|FencingLockTest|testAKilledWorker|Parity|LostLockTest'
+	program "integrations/async" "$root/integrations/async/test"
 	program "integrations/pdo" "$root/integrations/pdo/test"
 	program "integrations/polyfill" "$root/integrations/polyfill/test"
 }

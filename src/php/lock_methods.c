@@ -68,7 +68,7 @@ php_redislock_lock *php_redislock_begin(zval *this)
 	php_redislock_lock *lock = php_redislock_get_lock(this);
 
 	if (lock != NULL && lock->busy) {
-		zend_throw_error(redislock_ce_error, "This RedisLock is in use: a signal handler interrupted one of its calls");
+		zend_throw_error(redislock_ce_error, "This RedisLock is in use: another fiber waits with it, or a signal handler interrupted one of its calls");
 		return NULL;
 	}
 	if (lock != NULL) {

@@ -4,6 +4,7 @@
 #include "../core/base/rl_clock.h"
 #include "arguments.h"
 #include "grant.h"
+#include "scheduler.h"
 
 zend_class_entry *redislock_ce_lock;
 zend_class_entry *redislock_ce_mutex;
@@ -162,12 +163,8 @@ void php_redislock_look_into_sets(php_redislock_locks_of locks_of)
 	locks_of_set = locks_of;
 }
 
-bool php_redislock_held_here(const rl_lock *lock, const rl_client *client)
+static bool is_held_here(const rl_lock *lock, const rl_client *client)
 {
-	/* Of several permits one may be ours, and others kept us out. */
-	if (lock->keys.limit > 1) {
-		return false;
-	}
 	for (uint32_t i = 1; i < EG(objects_store).top; i++) {
 		zend_object *object = EG(objects_store).object_buckets[i];
 		const rl_client *holder = NULL;
@@ -190,4 +187,16 @@ bool php_redislock_held_here(const rl_lock *lock, const rl_client *client)
 		}
 	}
 	return false;
+}
+
+const char *php_redislock_held_here(const rl_lock *lock, const rl_client *client)
+{
+	const char *advice;
+
+	if (!is_held_here(lock, client)) {
+		return NULL;
+	}
+	advice = php_redislock_scheduler_advice();
+	/* Of several permits one may be ours, and others kept us out. */
+	return advice != NULL || lock->keys.limit > 1 ? advice : ", so this one has waited for itself";
 }

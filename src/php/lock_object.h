@@ -41,10 +41,10 @@ typedef const rl_lock *(*php_redislock_locks_of)(zend_object *set, const rl_clie
 void php_redislock_look_into_sets(php_redislock_locks_of locks_of);
 
 /*
- * Whether another object of this thread holds the lock. Then the caller has waited for itself. Looks at every object, so it is
- * for error messages only.
+ * If another object of this thread holds the lock, the end of a message that says so. Otherwise NULL. Looks at every
+ * object.
  */
-bool php_redislock_held_here(const rl_lock *lock, const rl_client *client);
+const char *php_redislock_held_here(const rl_lock *lock, const rl_client *client);
 
 /* The lock of $this for a method that only reads. NULL: an error was thrown. */
 php_redislock_lock *php_redislock_get_lock(zval *this);

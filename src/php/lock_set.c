@@ -197,7 +197,7 @@ static lock_set *begin(zval *this)
 
 	if (set->client == NULL || set->busy) {
 		zend_throw_error(redislock_ce_error, set->busy
-			? "This RedisLock\\LockSet is in use: a signal handler interrupted one of its calls"
+			? "This RedisLock\\LockSet is in use: another fiber waits with it, or a signal handler interrupted one of its calls"
 			: "A RedisLock\\LockSet comes from RedisLock\\Client::locks()");
 		return NULL;
 	}
@@ -361,14 +361,14 @@ PHP_METHOD(RedisLock_LockSet, synchronized)
 	}
 	if (!acquire(set, wait_ms, &held)) {
 		if (EG(exception) == NULL) {
-			bool ours = false;
+			const char *ours = NULL;
 
-			for (int i = 0; i < set->core.count && !ours; i++) {
+			for (int i = 0; i < set->core.count && ours == NULL; i++) {
 				ours = php_redislock_held_here(&set->core.locks[i], set->client);
 			}
-			zend_throw_exception(redislock_ce_not_acquired_exception,
-				ours ? "Another object of this process holds one of the locks, so this one has waited for itself"
-					: "Somebody else held one of the locks until the end of the wait", 0);
+			zend_throw_exception_ex(redislock_ce_not_acquired_exception, 0, "%s one of the locks%s",
+				ours != NULL ? "Another object of this process holds" : "Somebody else held",
+				ours != NULL ? ours : " until the end of the wait");
 		}
 		set->busy = false;
 		RETURN_THROWS();

@@ -1,5 +1,5 @@
 /* This is a generated file, edit the .stub.php file instead.
- * Stub hash: 3596e9f595d1ff1e8e50eb948b603edc1d8ef2e8 */
+ * Stub hash: 65dcab9afe0bf9a0d767d1e2384556fc3111448c */
 
 ZEND_BEGIN_ARG_INFO_EX(arginfo_class_RedisLock___construct, 0, 0, 1)
 	ZEND_ARG_TYPE_INFO(0, name, IS_STRING, 0)
@@ -78,6 +78,10 @@ ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_stats, 0, 0, IS_
 ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_metrics arginfo_class_RedisLock_detach
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_setScheduler, 0, 1, IS_VOID, 0)
+	ZEND_ARG_OBJ_INFO(0, scheduler, RedisLock\\Scheduler, 1)
+ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Mutex_acquire arginfo_class_RedisLock_acquire
 
@@ -315,6 +319,17 @@ ZEND_END_ARG_INFO()
 
 #define arginfo_class_RedisLock_Client_inspect arginfo_class_RedisLock_LockProvider_inspect
 
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Scheduler_wait, 0, 4, _IS_BOOL, 0)
+	ZEND_ARG_TYPE_INFO(0, id, IS_LONG, 0)
+	ZEND_ARG_TYPE_INFO(0, read, IS_ARRAY, 0)
+	ZEND_ARG_TYPE_INFO(0, write, IS_ARRAY, 0)
+	ZEND_ARG_TYPE_INFO(0, seconds, IS_DOUBLE, 0)
+ZEND_END_ARG_INFO()
+
+ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Scheduler_wake, 0, 1, IS_VOID, 0)
+	ZEND_ARG_TYPE_INFO(0, id, IS_LONG, 0)
+ZEND_END_ARG_INFO()
+
 ZEND_BEGIN_ARG_WITH_RETURN_TYPE_INFO_EX(arginfo_class_RedisLock_Internal_servers, 0, 1, IS_ARRAY, 0)
 	ZEND_ARG_OBJ_INFO(0, client, RedisLock\\Client, 0)
 ZEND_END_ARG_INFO()
@@ -371,6 +386,7 @@ ZEND_METHOD(RedisLock, wasInterrupted);
 ZEND_METHOD(RedisLock, detach);
 ZEND_METHOD(RedisLock, stats);
 ZEND_METHOD(RedisLock, metrics);
+ZEND_METHOD(RedisLock, setScheduler);
 ZEND_METHOD(RedisLock_Semaphore, __construct);
 ZEND_METHOD(RedisLock_LockSet, __construct);
 ZEND_METHOD(RedisLock_LockSet, acquire);
@@ -422,6 +438,7 @@ static const zend_function_entry class_RedisLock_methods[] = {
 	ZEND_ME(RedisLock, detach, arginfo_class_RedisLock_detach, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock, stats, arginfo_class_RedisLock_stats, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
 	ZEND_ME(RedisLock, metrics, arginfo_class_RedisLock_metrics, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
+	ZEND_ME(RedisLock, setScheduler, arginfo_class_RedisLock_setScheduler, ZEND_ACC_PUBLIC|ZEND_ACC_STATIC)
 	ZEND_FE_END
 };
 
@@ -533,6 +550,12 @@ static const zend_function_entry class_RedisLock_Client_methods[] = {
 	ZEND_ME(RedisLock_Client, initializeQuorum, arginfo_class_RedisLock_Client_initializeQuorum, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock_Client, forceRelease, arginfo_class_RedisLock_Client_forceRelease, ZEND_ACC_PUBLIC)
 	ZEND_ME(RedisLock_Client, inspect, arginfo_class_RedisLock_Client_inspect, ZEND_ACC_PUBLIC)
+	ZEND_FE_END
+};
+
+static const zend_function_entry class_RedisLock_Scheduler_methods[] = {
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_Scheduler, wait, arginfo_class_RedisLock_Scheduler_wait, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
+	ZEND_ABSTRACT_ME_WITH_FLAGS(RedisLock_Scheduler, wake, arginfo_class_RedisLock_Scheduler_wake, ZEND_ACC_PUBLIC|ZEND_ACC_ABSTRACT)
 	ZEND_FE_END
 };
 
@@ -737,6 +760,16 @@ static zend_class_entry *register_class_RedisLock_Client(zend_class_entry *class
 	zend_add_parameter_attribute(zend_hash_str_find_ptr(&class_entry->function_table, "release", sizeof("release") - 1), 1, ZSTR_KNOWN(ZEND_STR_SENSITIVEPARAMETER), 0);
 
 	zend_add_parameter_attribute(zend_hash_str_find_ptr(&class_entry->function_table, "renew", sizeof("renew") - 1), 1, ZSTR_KNOWN(ZEND_STR_SENSITIVEPARAMETER), 0);
+
+	return class_entry;
+}
+
+static zend_class_entry *register_class_RedisLock_Scheduler(void)
+{
+	zend_class_entry ce, *class_entry;
+
+	INIT_NS_CLASS_ENTRY(ce, "RedisLock", "Scheduler", class_RedisLock_Scheduler_methods);
+	class_entry = zend_register_internal_interface(&ce);
 
 	return class_entry;
 }

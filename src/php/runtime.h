@@ -7,6 +7,9 @@
 /* The runtime of this thread. NULL: an exception was thrown, there was no memory. */
 const rl_runtime *php_redislock_runtime(void);
 
+/* Runs PHP code on behalf of the core. A fatal error in it becomes an exit(), so this always returns. */
+void php_redislock_runtime_run(void (*code)(void *argument), void *argument);
+
 /* At the end of a request and of the thread. */
 void php_redislock_runtime_end_request(void);
 void php_redislock_runtime_free(rl_pool *pool);

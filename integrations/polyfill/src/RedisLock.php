@@ -79,6 +79,14 @@ final class RedisLock implements RedisLock\ReadWriteMutex
 		throw new RedisLockError('RedisLock::stats() needs the extension redislock: redislock/polyfill does not count');
 	}
 
+	/** Ignoring a scheduler would let a waiter stall the holder's fiber until its lease expires. */
+	public static function setScheduler(?RedisLock\Scheduler $scheduler): void
+	{
+		if ($scheduler !== null) {
+			throw new RedisLockError('RedisLock::setScheduler() needs the extension redislock: redislock/polyfill always blocks');
+		}
+	}
+
 	/** Empty, as with redislock.stats=0. */
 	public static function metrics(): string
 	{

@@ -501,6 +501,30 @@ if (!interface_exists(LockProvider::class, false)) {
 	}
 }
 
+if (!interface_exists(Scheduler::class, false)) {
+	/** Connects waits to an event loop. The package redislock/async has one for Revolt, ReactPHP and Swoole. */
+	interface Scheduler
+	{
+		/**
+		 * Suspends the caller until a stream is ready, wake() is called with this $id, or $seconds have passed. It may
+		 * return earlier. An exception cancels the lock's call and reaches its caller.
+		 *
+		 * Each list can have any number of streams, and a stream can be in both. They can only be watched, and only until
+		 * this method ends.
+		 *
+		 * @param int $id unique within the request
+		 * @phpstan-param list<resource> $read
+		 * @phpstan-param list<resource> $write
+		 * @param float $seconds finite; can be 0
+		 * @return bool false, at once, if the caller cannot be suspended here; the call then blocks
+		 */
+		public function wait(int $id, array $read, array $write, float $seconds): bool;
+
+		/** Ends that wait on a later turn of the loop, unless it has ended. Must not switch fibers. */
+		public function wake(int $id): void;
+	}
+}
+
 if (!class_exists(RedisLockException::class, false)) {
 	/** The parent of all exceptions of this extension. */
 	class RedisLockException extends \Exception

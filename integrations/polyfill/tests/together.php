@@ -250,6 +250,10 @@ putenv('TEST_PHPREDIS=' . getenv('TEST_PHPREDIS') . '-d ' . escapeshellarg("redi
 same(true, worker('PHPREDIS', $default)->hear(), 'redislock.servers');
 same([1, 1], [$redis->must('EXISTS', '{redislock:default}:redislock:fence'), $redis->must('EXISTS', '{ini:default}:redislock:fence')], 'with the prefix');
 
+$schedule = 'RedisLock::setScheduler(null); require ' . var_export(__DIR__ . '/../../../tests/php/fibers/plain_loop.inc', true) . ';
+	try { RedisLock::setScheduler(new TestLoop()); } catch (RedisLock\RedisLockError $e) { tell($e->getMessage()); }';
+check(str_contains(worker('PREDIS', $schedule)->hear(), 'needs the extension'), 'the polyfill refuses a scheduler');
+
 // TLS, with a log-in and a database.
 $authority = new Authority();
 $secure = tls_server($authority->issue('IP:127.0.0.1'), $authority, ['requirepass' => 'se/cret']);

@@ -1,6 +1,7 @@
 #include "rl_lock_set.h"
 
 #include "../base/rl_clock.h"
+#include "rl_line.h"
 #include "rl_lock_batch.h"
 
 #include <stdlib.h>
@@ -170,7 +171,8 @@ static rl_status take_all(rl_lock_set *set, const rl_client *client, int64_t wai
 
 		begin_step(&work, i, wait_until);
 		/* Two locks take two round trips anyway. On a quorum each needs rounds of its own to agree on its fence. */
-		if (set->count - i > 2 && client->node_count == 0 && wants_batch(&work, i)) {
+		if (set->count - i > 2 && client->node_count == 0 && !rl_line_exists(&work.call, &set->locks[i], set->count - i)
+				&& wants_batch(&work, i)) {
 			const int taken = take_batch(&work, i, wait_until);
 
 			if (taken == 0 && accept_refusal(&work.call, &work.members[i])) {

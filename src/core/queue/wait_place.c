@@ -78,7 +78,10 @@ bool rl_waiter_take_place(rl_waiter *waiter, rl_wake *wake)
 		rl_error_set(call->error, RL_SYSTEM, "the system has no random bytes for a place in the queue");
 		return false;
 	}
-	waiter->blocked = rl_call_take(call, rl_clock_earlier(call->wait_until, call->end), &exchange);
+	waiter->blocked = rl_pool_take_spare(call->runtime->connections, call->server);
+	if (waiter->blocked == NULL) {
+		waiter->blocked = rl_call_take(call, rl_clock_earlier(call->wait_until, call->end), &exchange);
+	}
 	if (waiter->blocked == NULL) {
 		*wake = exchange.outcome == RL_STOPPED ? RL_WAKE_STOPPED
 			: rl_waiter_now(waiter) >= call->wait_until ? RL_WAKE_DEADLINE : RL_WAKE_FAILED;
@@ -220,7 +223,11 @@ bool rl_waiter_check_place(rl_waiter *waiter, rl_wake *wake)
 		*wake = RL_WAKE_FAILED;
 		return send_block(waiter);
 	}
-	rl_pool_give(call->runtime->connections, waiter->blocked);
+	if (call->scheduled != NULL) {
+		rl_pool_give_spare(call->runtime->connections, waiter->blocked);
+	} else {
+		rl_pool_give(call->runtime->connections, waiter->blocked);
+	}
 	waiter->blocked = NULL;
 	*wake = RL_WAKE_TRY;
 	return false;

@@ -332,32 +332,39 @@ static int64_t retention(const rl_client *client, int64_t lease_ms)
 	return ms < RL_QUORUM_MIN_RETENTION_MS ? RL_QUORUM_MIN_RETENTION_MS : ms;
 }
 
-rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen)
+/* Keeps no memory for the next try: a fiber that is suspended in between may never resume. */
+static rl_status try_once(rl_lock *lock, rl_call *call, const rl_slice *chosen)
 {
 	rl_buffer node_key = {0};
+	char token[RL_TOKEN_LENGTH];
+	attempt attempt = {
+		.lock = lock,
+		.token = chosen != NULL ? *chosen : rl_slice_make(token, sizeof(token)),
+		.chosen = chosen != NULL,
+		.lease_ms = lock->lease_ms,
+		.retention_ms = retention(call->client, lock->lease_ms)
+	};
 	rl_status status;
 
+	if (chosen == NULL && !rl_token_make(call->runtime, token)) {
+		return rl_error_set(call->error, RL_SYSTEM, "the system has no random bytes for a token");
+	}
 	if (!rl_quorum_node_key(call->client, &node_key)) {
 		return rl_error_set(call->error, RL_SYSTEM, "out of memory");
 	}
-	do {
-		char token[RL_TOKEN_LENGTH];
-		attempt attempt = {
-			.lock = lock,
-			.token = chosen != NULL ? *chosen : rl_slice_make(token, sizeof(token)),
-			.node_key = rl_slice_make(node_key.data, node_key.length),
-			.chosen = chosen != NULL,
-			.lease_ms = lock->lease_ms,
-			.retention_ms = retention(call->client, lock->lease_ms)
-		};
-
-		if (chosen == NULL && !rl_token_make(call->runtime, token)) {
-			status = rl_error_set(call->error, RL_SYSTEM, "the system has no random bytes for a token");
-			break;
-		}
-		status = run(lock, call, &attempt);
-	} while (status != RL_OK && pause_before_next(call, &status));
+	attempt.node_key = rl_slice_make(node_key.data, node_key.length);
+	status = run(lock, call, &attempt);
 	rl_buffer_free(&node_key);
+	return status;
+}
+
+rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen)
+{
+	rl_status status;
+
+	do {
+		status = try_once(lock, call, chosen);
+	} while (status != RL_OK && pause_before_next(call, &status));
 	return status;
 }
 

@@ -38,11 +38,12 @@ $guarded = [...str_replace('): mixed', ', float $grace = 0.0): mixed', $mutex),
 sort($guarded);
 same($guarded, $shape('RedisLock\GuardedMutex'), 'RedisLock\GuardedMutex');
 foreach (['RedisLock' => 'ReadWriteMutex', 'RedisLock\Semaphore' => 'CountingSemaphore', 'RedisLock\LockSet' => 'MutexSet'] as $class => $name) {
-	$methods = array_values(preg_grep('/^(__construct|metrics|stats)/', $shape($class), PREG_GREP_INVERT));
+	$methods = array_values(preg_grep('/^(__construct|metrics|stats|setScheduler)/', $shape($class), PREG_GREP_INVERT));
 	same([true, $methods], [is_a($class, "RedisLock\\$name", true), $shape("RedisLock\\$name")], "$name has all of $class");
 }
 $lock = ['__construct(string $name, float $ttl = 30.0, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0)', ...$guarded,
 	'acquireRead(float $wait = 0.0): ?int', 'downgrade(): ?int', 'metrics(): string', 'stats(): array', 'upgrade(): ?int',
+	'setScheduler(?RedisLock\Scheduler $scheduler): void',
 	'synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed'];
 sort($lock);
 same($lock, $shape('RedisLock'), 'RedisLock');
@@ -81,7 +82,7 @@ same([
 	'RedisLock\GuardedMutex', 'RedisLock\Internal', 'RedisLock\LockProvider', 'RedisLock\LockSet', 'RedisLock\LostException', 'RedisLock\Mutex',
 	'RedisLock\MutexFactory', 'RedisLock\MutexSet', 'RedisLock\NotAcquiredException', 'RedisLock\QuorumException',
 	'RedisLock\ReadWriteMutex', 'RedisLock\RedisLockError', 'RedisLock\RedisLockException',
-	'RedisLock\Semaphore', 'RedisLock\ServerException', 'RedisLock\UncertainException',
+	'RedisLock\Scheduler', 'RedisLock\Semaphore', 'RedisLock\ServerException', 'RedisLock\UncertainException',
 ], $classes, 'these and no other classes');
 same([], (new ReflectionExtension('redislock'))->getFunctions(), 'and no functions');
 same([], (new ReflectionExtension('redislock'))->getConstants(), 'and no constants');

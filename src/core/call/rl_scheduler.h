@@ -1,0 +1,51 @@
+/* The application's event loop, which runs other fibers while a call waits. Each thread has its own. */
+#ifndef RL_SCHEDULER_H
+#define RL_SCHEDULER_H
+
+#include "rl_call.h"
+
+enum {
+	/* Each BLPOP needs a connection, and a loop on select() ends at descriptor 1,024. Further waiters poll. */
+	RL_SCHEDULER_MAX_BLOCKED = 128,
+	RL_SCHEDULER_BUCKETS = 256,
+	RL_TICKET_SIZE = 20
+};
+
+typedef enum rl_suspension {
+	RL_RESUMED,
+	RL_CANNOT_SUSPEND,
+	RL_CANCELLED
+} rl_suspension;
+
+typedef struct rl_scheduler {
+	/*
+	 * Suspends until the descriptor (-1: none) is ready, wake() names the id, or the time is over. It may return early,
+	 * and may do all that rl_runtime.interrupted() may.
+	 */
+	rl_suspension (*wait)(int64_t id, int descriptor, bool for_writing, int64_t timeout_us);
+	/* Never switches fibers. An id that is not suspended is ignored. False: the present call must end. */
+	bool (*wake)(int64_t id);
+	int64_t last_id;
+	int blocked;                                 /* calls with rl_scheduled.may_block */
+	struct rl_line *lines[RL_SCHEDULER_BUCKETS]; /* see ../lock/rl_line.h */
+} rl_scheduler;
+
+/* What a waiting acquire shares with the other fibers of its thread. */
+typedef struct rl_scheduled {
+	rl_scheduler *scheduler;
+	int64_t wait_id;             /* of its last suspension */
+	bool may_block;              /* it has one of the connections for BLPOP */
+	char ticket[RL_TICKET_SIZE]; /* its place among the waiters for permits in Redis; "": none */
+} rl_scheduled;
+
+/*
+ * Lets other fibers run until the connection (ready, or NULL) has news, or until that moment. Only a call with a wait
+ * can suspend. RL_CANCELLED sets call->stopped. Another fiber may have forked meanwhile, so the caller must not touch a
+ * connection before rl_call_interrupt().
+ */
+rl_suspension rl_call_suspend(rl_call *call, const rl_connection *connection, int64_t until);
+
+/* Whether the call may keep a connection for BLPOP. Once true, it stays true. */
+bool rl_call_may_block(rl_call *call);
+
+#endif

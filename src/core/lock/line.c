@@ -1,0 +1,209 @@
+#include "rl_line.h"
+
+#include "../base/rl_clock.h"
+#include "rl_topology.h"
+
+#include <stdlib.h>
+
+/* A fiber in line resumes this often: it may have lost a lock that it holds, or the scheduler a wake-up. */
+enum {
+	RECHECK_US = RL_US_PER_S
+};
+
+/* On the heap, because a fatal error frees the stack of a fiber without unwinding it. */
+typedef struct place {
+	struct place *previous, *next;
+	rl_scheduled scheduled;
+	bool reads;
+} place;
+
+/* Exists while it has a place. */
+typedef struct rl_line {
+	struct rl_line *next; /* in its bucket */
+	place *first, *last;
+	rl_endpoint *endpoint;
+	int process; /* a forked child must not wait behind its parent's fibers */
+	int limit;   /* as in Redis, a waiter with a lower limit does not hold back the others */
+	size_t key_length;
+	char key[];
+} rl_line;
+
+static rl_line **bucket_of(rl_scheduler *scheduler, rl_slice key)
+{
+	size_t hash = 0;
+
+	for (size_t i = 0; i < key.length; i++) {
+		hash = hash * 31 + (unsigned char) key.data[i];
+	}
+	return &scheduler->lines[hash % RL_SCHEDULER_BUCKETS];
+}
+
+static bool is_same_database(const rl_endpoint *one, const rl_endpoint *other)
+{
+	return strcmp(one->address, other->address) == 0 && one->database == other->database
+		&& strcmp(one->sentinel != NULL ? one->sentinel : "", other->sentinel != NULL ? other->sentinel : "") == 0;
+}
+
+static rl_line *find(const rl_call *call, const rl_keys *keys)
+{
+	for (rl_line *line = *bucket_of(call->runtime->scheduler, keys->lock); line != NULL; line = line->next) {
+		if (rl_slice_equal(rl_slice_make(line->key, line->key_length), keys->lock) && line->limit == keys->limit
+			&& line->process == call->process && is_same_database(line->endpoint, call->client->endpoint)) {
+			return line;
+		}
+	}
+	return NULL;
+}
+
+/* NULL: no memory. */
+static rl_line *find_or_add(const rl_call *call, const rl_keys *keys)
+{
+	rl_line **bucket = bucket_of(call->runtime->scheduler, keys->lock);
+	rl_line *line = find(call, keys);
+
+	if (line != NULL) {
+		return line;
+	}
+	line = calloc(1, sizeof(*line) + keys->lock.length);
+	if (line != NULL) {
+		line->endpoint = rl_endpoint_retain(call->client->endpoint);
+		line->process = call->process;
+		line->limit = keys->limit;
+		line->key_length = keys->lock.length;
+		memcpy(line->key, keys->lock.data, keys->lock.length);
+		line->next = *bucket;
+		*bucket = line;
+	}
+	return line;
+}
+
+static void free_line(rl_line **link)
+{
+	rl_line *line = *link;
+
+	*link = line->next;
+	for (place *each = line->first, *next; each != NULL; each = next) {
+		next = each->next;
+		free(each);
+	}
+	rl_endpoint_release(line->endpoint);
+	free(line);
+}
+
+/* previous is NULL in an empty line. */
+static void insert_after(rl_line *line, place *previous, place *added)
+{
+	added->previous = previous;
+	added->next = previous != NULL ? previous->next : NULL;
+	*(previous != NULL ? &previous->next : &line->first) = added;
+	*(added->next != NULL ? &added->next->previous : &line->last) = added;
+}
+
+static void take_out(rl_line *line, const place *gone)
+{
+	*(gone != line->first ? &gone->previous->next : &line->first) = gone->next;
+	*(gone->next != NULL ? &gone->next->previous : &line->last) = gone->previous;
+}
+
+/*
+ * When a reader's turn comes, all waiting readers enter. Those in line move up behind it and use its ticket, one after
+ * the other, so that they do not each queue behind another writer in Redis.
+ */
+static void admit_readers(rl_line *line, place *admitted)
+{
+	for (place *each = admitted->next, *next; each != NULL; each = next) {
+		next = each->next;
+		if (each->reads) {
+			memcpy(each->scheduled.ticket, admitted->scheduled.ticket, RL_TICKET_SIZE);
+			take_out(line, each);
+			insert_after(line, admitted, each);
+			admitted = each;
+		}
+	}
+}
+
+/* A fiber also goes on if it cannot suspend, and at the end of its wait: every waiter makes a last try. */
+static void wait_until_first(rl_call *call, const rl_line *line, const place *own)
+{
+	while (line->first != own) {
+		const int64_t moment = rl_runtime_now(call->runtime);
+
+		if (moment >= call->wait_until
+			|| rl_call_suspend(call, NULL, rl_clock_earlier(call->wait_until, moment + RECHECK_US)) != RL_RESUMED
+			|| rl_call_interrupt(call)) {
+			return;
+		}
+	}
+}
+
+/* False: waking the next fiber has stopped the call. */
+static bool leave(rl_line *line, place *own)
+{
+	rl_scheduler *scheduler = own->scheduled.scheduler;
+	const bool was_first = line->first == own;
+	rl_line **link;
+
+	scheduler->blocked -= own->scheduled.may_block;
+	take_out(line, own);
+	free(own);
+	if (line->first != NULL) {
+		return !was_first || scheduler->wake(line->first->scheduled.wait_id);
+	}
+	link = bucket_of(scheduler, rl_slice_make(line->key, line->key_length));
+	while (*link != line) {
+		link = &(*link)->next;
+	}
+	free_line(link);
+	return true;
+}
+
+rl_status rl_line_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen)
+{
+	place *own = calloc(1, sizeof(*own));
+	rl_line *line = own != NULL ? find_or_add(call, &lock->keys) : NULL;
+	bool was_admitted;
+	rl_status status;
+
+	if (line == NULL) {
+		free(own);
+		return rl_error_set(call->error, RL_SYSTEM, "out of memory");
+	}
+	own->scheduled.scheduler = call->runtime->scheduler;
+	own->reads = lock->keys.weight > 0 && lock->keys.limit == 0;
+	lock->account.met_holder = line->first != NULL;
+	insert_after(line, line->last, own);
+	call->scheduled = &own->scheduled;
+
+	wait_until_first(call, line, own);
+	if (call->forked || line->first != own) {
+		/* Somebody else may be using the ticket. */
+		own->scheduled.ticket[0] = '\0';
+	}
+	was_admitted = own->scheduled.ticket[0] != '\0';
+	status = call->stopped ? RL_INTERRUPTED : call->client->topology->acquire(lock, call, chosen);
+	if (status == RL_OK && own->reads && !was_admitted && own->scheduled.ticket[0] != '\0' && line->first == own) {
+		admit_readers(line, own);
+	}
+
+	call->scheduled = NULL;
+	return leave(line, own) ? status : RL_INTERRUPTED;
+}
+
+bool rl_line_exists(const rl_call *call, const rl_lock *locks, int count)
+{
+	for (int i = 0; call->runtime->scheduler != NULL && i < count; i++) {
+		if (find(call, &locks[i].keys) != NULL) {
+			return true;
+		}
+	}
+	return false;
+}
+
+void rl_line_free_all(rl_scheduler *scheduler)
+{
+	for (int i = 0; i < RL_SCHEDULER_BUCKETS; i++) {
+		while (scheduler->lines[i] != NULL) {
+			free_line(&scheduler->lines[i]);
+		}
+	}
+}
