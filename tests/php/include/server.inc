@@ -280,6 +280,16 @@ function redis_is_before(string $version): bool
 	return version_compare($found[1], $version, '<');
 }
 
+/** Keeps other tests off a free port, also while its server is down. An abstract socket ends with its process. */
+function reserve_port(int $port): bool
+{
+	static $reservations = [];
+	$reservation = PHP_OS_FAMILY !== 'Linux' ?: @stream_socket_server("unix://\0redislock-test-port-$port");
+	// Only the latest, because a PHPUnit process runs many tests.
+	$reservations = [...array_slice($reservations, -99), $reservation];
+	return $reservation && @stream_socket_server("tcp://127.0.0.1:$port");
+}
+
 /**
  * A TCP port that was free a moment ago. It is below those that the system gives to outgoing connections: one of these
  * could take the port of a server that was killed, even a client that tries to reach it, which is then connected to itself.
@@ -290,9 +300,7 @@ function free_port(bool $withBus = false): int
 {
 	for ($try = 0; $try < 1000; $try++) {
 		$port = random_int(10_000, $withBus ? 22_000 : 32_000);
-		$socket = @stream_socket_server("tcp://127.0.0.1:$port");
-		if ($socket !== false && (!$withBus || @stream_socket_server('tcp://127.0.0.1:' . $port + 10_000))) {
-			fclose($socket);
+		if (reserve_port($port) && (!$withBus || reserve_port($port + 10_000))) {
 			return $port;
 		}
 	}
