@@ -25,7 +25,7 @@ foreach ([false, true] as $persistent) {
 		$dsn = $nodes[(array_search($cluster->owner($key), $nodes, true) + $offset) % 3]->tcpDsn();
 		$request = ['dsn' => $dsn, 'persistent' => (int) $persistent, 'go' => $go];
 		$browser = new Worker('tell(file_get_contents($argument));', "http://127.0.0.1:$web->port/?" . http_build_query($request + ['name' => 'job']));
-		wait_until(fn () => $cluster->connect($key)->must('EXISTS', $key), 'the request has the lock');
+		wait_until(fn () => $cluster->connect($key)->must('EXISTS', $key) === 1, 'the request has the lock');
 		$cluster->moveSlot($key);
 		touch($go);
 		same('true', $browser->hear(), "the DSN names $what, persistent: " . json_encode($persistent));

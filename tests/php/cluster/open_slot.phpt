@@ -28,7 +28,8 @@ $cluster->moveSlot($key, before: function (RedisServer $source, RedisServer $tar
 	same(true, $lock->renew(90.0), 'open: renewed');
 	same(true, $confirmed->release(), 'open: released');
 	same(true, $unconfirmed->release(confirm: false), 'open: released without waiting');
-	server_error('TRYAGAIN', fn () => $cluster->client(timeout: 0.3)->lock('{batch}free')->acquire(), 'open for longer than the call may take');
+	// The last attempt has only a tenth of the timeout for its answer.
+	server_error('TRYAGAIN', fn () => $cluster->client(timeout: 3.0)->lock('{batch}free')->acquire(), 'open for longer than the call may take');
 	// The source of Redis 6 answers ASK, and the target refuses.
 	$refuser = redis_is_before('7.0') ? $target : $source;
 	$before = $refused($refuser, 'TRYAGAIN');

@@ -34,7 +34,7 @@ wait_until_free('other', $master->connect(), 10.0);
 // A master that says nothing at all, not even how many replicas have it, hangs. On a cluster another one may have taken over.
 $worker = new Worker('try { (new RedisLock\Client($argument, prefix()))->lock("silent", 60.0)->acquire(); }
 	catch (RedisLock\FailureException $problem) { tell($problem::class); }', $master->tcpDsn(path: '?replicas=1&timeout=2'));
-wait_until(fn () => $master->connect()->must('EXISTS', lock_key('silent')), 'the master has the lock');
+wait_until(fn () => $master->connect()->must('EXISTS', lock_key('silent')) === 1, 'the master has the lock');
 $master->signal('STOP');
 same(RedisLock\UncertainException::class, $worker->hear(), 'the master hangs while it waits for its replica');
 $master->signal('CONT');
@@ -42,7 +42,7 @@ $worker->end();
 
 // One that hangs for a moment is waited for.
 $worker = new Worker('tell((new RedisLock\Client($argument, prefix()))->lock("third", 60.0)->acquire(20.0));', $master->tcpDsn(path: '?replicas=1'));
-wait_until(fn () => $master->connect()->must('EXISTS', lock_key('third')), 'the master has the lock');
+wait_until(fn () => $master->connect()->must('EXISTS', lock_key('third')) === 1, 'the master has the lock');
 $replica->signal('CONT');
 check($worker->hear() > 0, 'acquired as soon as the replica has it');
 $worker->end();
@@ -94,6 +94,8 @@ foreach (['replicas=0' => 'some are lost', 'replicas=1' => 'none is lost'] as $q
 		$hears($master, $replica);
 		$workers = Worker::many(2, TAKE, [$master->tcpDsn(path: "?$query")]);
 		start_together($workers);
+		// Four locks with their fences, so two are confirmed. A worker that has spoken has timed out.
+		wait_until(fn () => $master->connect()->must('DBSIZE') >= 8 || $workers[0]->hasSpoken(), 'locks are taken');
 		usleep(random_int(20_000, 100_000));
 		$link->signal('KILL');
 		$master->kill();

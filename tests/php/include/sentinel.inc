@@ -23,9 +23,9 @@ final class Watched
 	/**
 	 * @param array<string, string|list<string>> $options of the servers, as in redis.conf
 	 * @param array<string, string|list<string>> $sentinelOptions of the sentinels
-	 * @param int $downAfter milliseconds of silence after which they replace the master
+	 * @param int $downAfter milliseconds of silence after which they replace the master; see also waitReplaced()
 	 */
-	public function __construct(array $options = [], array $sentinelOptions = [], private int $downAfter = 500)
+	public function __construct(array $options = [], array $sentinelOptions = [], private int $downAfter = 3000)
 	{
 		$options += ['repl-diskless-sync-delay' => '0'];
 		$master = RedisServer::start($options, tcp: true);
@@ -98,7 +98,18 @@ final class Watched
 	/** Waits until the sentinels name another master than this one. Returns the new one. */
 	public function waitReplaced(RedisServer $master): RedisServer
 	{
-		return wait_until(fn () => ($new = $this->master()) === $master ? null : $new, 'the sentinels name another master');
+		// Only for now: on a busy machine a healthy master can be silent for that long.
+		$this->setDownAfter(500);
+		$new = wait_until(fn () => ($new = $this->master()) === $master ? null : $new, 'the sentinels name another master');
+		$this->setDownAfter($this->downAfter);
+		return $new;
+	}
+
+	private function setDownAfter(int $milliseconds): void
+	{
+		foreach ($this->awake($this->sentinels) as $sentinel) {
+			$sentinel->connect()->must('SENTINEL', 'SET', self::NAME, 'down-after-milliseconds', $milliseconds);
+		}
 	}
 
 	/** Everybody who was killed or stopped is back. */
