@@ -169,6 +169,10 @@ function majority_gone(string $what, Quorum $quorum, array $gone, array $dsns, a
 		// Who had not answered when the outcome was certain is named as well, if he takes long on a busy machine.
 		$late = array_filter(array_diff($named, $expected), fn (string $address) => str_contains($seen['errors'][$address][1], 'had not answered yet'));
 		same($expected, array_values(array_diff($named, $late)), "$what: $name: names the nodes that are gone, and no others");
+		if ($name === 'acquire() with a token') {
+			// A caller's token is released only where the grant was seen. On a late node its lease ends it.
+			$quorum->waitHeld(0, "chosen, $what", array_filter($there, fn (int $i) => !in_array($quorum->address($i), $late, true)));
+		}
 		foreach ($addresses as $address) {
 			[$class, $message, $isFailure] = $seen['errors'][$address] ?? ['nothing', '', false];
 			check($isFailure && in_array($class, $classes, true) && $message !== '', "$what: $name: says what is wrong with $address", class: $class, message: $message);
@@ -181,7 +185,6 @@ function majority_gone(string $what, Quorum $quorum, array $gone, array $dsns, a
 	foreach (array_keys($callers) as $name) {
 		$quorum->waitHeld(0, "job of $name", $there);
 	}
-	$quorum->waitHeld(0, "chosen, $what", $there);
 	check(true, "$what: nothing is left locked on the others");
 	foreach ($callers as $name => $caller) {
 		$caller->tell('end');

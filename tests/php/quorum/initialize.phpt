@@ -11,7 +11,7 @@ require __DIR__ . '/quorum.inc';
 foreach ([3, 5] as $count) {
 	$on = "$count nodes";
 	$quorum = Quorum::start($count, tcp: true, ready: false);
-	$client = $quorum->client(connectTimeout: 0.5, timeout: 0.5);
+	$client = $quorum->client(connectTimeout: 10.0, timeout: 10.0);
 	$all = array_map($quorum->address(...), $quorum->all());
 	$states = fn (?array $which = null) => $quorum->each($which, fn (RespConnection $node) => $node->must('GET', $quorum->nodeKey()));
 
@@ -28,7 +28,7 @@ foreach ([3, 5] as $count) {
 	// One cannot be reached: no node is changed.
 	$before = $states();
 	$quorum->stop(1);
-	$error = throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: one hangs", 'needs all nodes');
+	$error = throws(RedisLock\QuorumException::class, fn () => $quorum->client(timeout: 0.5)->initializeQuorum(), "$on: one hangs", 'needs all nodes');
 	check(isset($error->errors[$quorum->address(1)]), "$on: it is named", errors: array_keys($error->errors));
 	$quorum->cont(1);
 	usleep(50_000);
@@ -38,7 +38,9 @@ foreach ([3, 5] as $count) {
 	same([$quorum->address(1)], array_keys($error->errors), "$on: and only that one is named");
 	$there = array_values(array_diff($quorum->all(), [1]));
 	same(array_values(array_diff_key($before, [1 => 0])), array_values($states($there)), "$on: no node was changed");
-	throws(RedisLock\QuorumException::class, fn () => $client->lock('job')->acquire(), "$on: so it still refuses", SITS_OUT);
+	$error = throws(RedisLock\QuorumException::class, fn () => $client->lock('job')->acquire(), "$on: so it still refuses");
+	// If the first node is late, the message names the one that is down.
+	check(str_contains(implode(array_map(show(...), $error->errors)), SITS_OUT), "$on: because the others sit out");
 	$quorum->boot(1);
 
 	// All are there: also those that an early attempt has sent to sit out are ready at once.
@@ -105,4 +107,4 @@ check((new RedisLock('job'))->acquire() > 0, 'redislock.servers can name a quoru
 done();
 ?>
 --EXPECT--
-80 checks passed
+82 checks passed

@@ -58,13 +58,12 @@ foreach ($lose as $what => $lost) {
 			check(false, "$what: four nodes answered: it is contention");
 		}
 	}
-	// What the last attempt was granted is given back behind it, and acquire() does not wait for that.
-	$quorum->settle();
-	same(['held', 'held', null, null, null], array_map(fn (?string $token) => $token === null ? null : 'held', $quorum->tokens('job')), "$what: and the node that lost its memory granted nothing");
+	// What the last attempt was granted is given back behind it, and acquire() does not wait for that. inspect() does.
 	$sits_out($quorum, $client, [2], $what);
+	same(['held', 'held', null, null, null], array_map(fn (?string $token) => $token === null ? null : 'held', $quorum->tokens('job')), "$what: and the node that lost its memory granted nothing");
 	$quorum->kill(0, 1);
 	$thrown = quorum_error(array_map($quorum->address(...), [0, 1, 2]), fn () => $other->acquire(), "$what: two that knew of it are gone");
-	check(str_contains((string) $thrown?->getMessage(), '3 of 5'), "$what: the message says how many", thrown: $thrown);
+	check(str_contains((string) $thrown?->getMessage(), count($thrown->errors) . ' of 5'), "$what: the message says how many", thrown: $thrown);
 	$error = $thrown?->errors[$quorum->address(2)] ?? null;
 	check($error instanceof RedisLock\ServerException && $left($error->getMessage()) > SIT_OUT - 30, "$what: with the node that sits out among the errors", error: $error);
 

@@ -55,6 +55,8 @@ foreach ([false, true] as $tcp) {
 	$quorum->forgetCalls();
 	for ($i = 0; $i < 500; $i++) {
 		$lock->acquire() > 0 && $lock->release() || check(false, "$on: cycle $i");
+		// A node that is far behind gets its releases as EVAL.
+		$i % 10 === 0 && $quorum->settle();
 	}
 	$quorum->settle();
 	$sum = 0;

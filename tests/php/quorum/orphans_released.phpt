@@ -65,7 +65,7 @@ same(false, $old->isHeld(), 'nobody may rely on the lock any more');
 $quorum->waitHeld(0, 'job');
 $new = $client->lock('job', 60.0);
 check($new->acquire(10.0) > $old->fence(), 'the next owner');
-usleep(100_000);
+$quiet();
 $before = [$quorum->tokens('job'), $quorum->fences('job')];
 $let($quorum->all());
 $quiet();

@@ -63,10 +63,15 @@ final class Quorum
 		return array_keys($this->nodes);
 	}
 
-	/** A connection to a node, made when it is first needed. */
+	/**
+	 * A connection to a node that has run what was sent to it before: calls return without the slowest nodes. A server
+	 * reads all ready connections in one pass, in any order, so only the command after the PING is sure to come last.
+	 */
 	public function look(int $i): RespConnection
 	{
-		return $this->looks[$i] ??= $this->nodes[$i]->connect();
+		$this->looks[$i] ??= $this->nodes[$i]->connect();
+		$this->looks[$i]->must('PING');
+		return $this->looks[$i];
 	}
 
 	public function stop(int ...$which): void
@@ -146,15 +151,10 @@ final class Quorum
 		wait_until(fn () => $this->held($name, $which, $token) === $count, "$count nodes hold $name", $count === 0 ? 15.0 : 30.0);
 	}
 
-	/**
-	 * Until the nodes have run what was sent to them before. A server reads all connections that have something in one
-	 * go, in any order: so what it answers to the second question comes after all that was there before the first.
-	 */
+	/** Until the nodes have run what was sent to them before. */
 	public function settle(?array $which = null): void
 	{
-		foreach ([1, 2] as $go) {
-			$this->each($which, fn (RespConnection $node) => $node->must('PING'));
-		}
+		$this->each($which, fn (RespConnection $node) => $node->must('PING'));
 	}
 
 	/** @param list<int>|null $which @return array<int, mixed> by node, what $look returned */

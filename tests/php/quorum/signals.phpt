@@ -40,18 +40,25 @@ $code = <<<'PHP'
 	hear();
 	PHP;
 
+/** Lets the worker go, and returns when it is inside its call. */
+$begin = function (Worker $waiter) use ($quorum): void {
+	$quorum->forgetCalls([1]);
+	$waiter->tell('go');
+	wait_until(fn () => $quorum->calls(['eval', 'evalsha'], [1])[1] !== [], 'the call has begun');
+};
+
 // While somebody else holds the lock.
 $holder = $quorum->client()->lock('job', 60.0);
 foreach (['$lock->acquire(600.0);', '$lock->acquire(600.0, "owner");', '$lock->synchronized(fn () => tell("called"), 600.0);'] as $call) {
+	$quorum->waitHeld(0, 'job');
 	$holder->acquire(10.0);
 	$waiter = new Worker($code, [$quorum->dsns(), $call]);
 	same('begins', $waiter->hear(), "$call: ready");
-	$waiter->tell('go');
-	usleep(100_000);
+	$begin($waiter);
 	$times = [];
 	for ($i = 0; $i < 10; $i++) {
 		$times[] = seconds(function () use ($waiter): void {
-			$waiter->signal('USR2');
+			posix_kill($waiter->pid, SIGUSR2);
 			$waiter->hear() === 'handled' || throw new RuntimeException('not handled');
 		});
 	}
@@ -73,8 +80,7 @@ foreach ($calls as $call) {
 	$waiter = new Worker($code, [$quorum->dsns(), $call]);
 	same('begins', $waiter->hear(), "$call: ready");
 	$quorum->stop(0, 2, 4);
-	$waiter->tell('go');
-	usleep(200_000);
+	$begin($waiter);
 	if (str_contains($call, 'acquire')) {
 		$quorum->waitHeld(2, 'job', [1, 3]);
 	}
@@ -109,9 +115,11 @@ $waiter = new Worker(<<<'PHP'
 		tell($said);
 	});
 	tell('waits');
+	hear();
 	tell($lock->acquire(600.0) > 0 && $lock->release());
 	PHP, $quorum->dsns());
 same('waits', $waiter->hear(), 'a handler with locks: it waits');
+$begin($waiter);
 for ($i = 0; $i < 5; $i++) {
 	usleep(50_000);
 	$waiter->signal('USR1');

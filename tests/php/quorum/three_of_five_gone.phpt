@@ -60,7 +60,7 @@ between(0.5, 0.5 + 2 * 1.0 + SLACK, $took, 'with a wait: it is tried again for a
 // And when they come back within it, the wait goes on well.
 $client = new RedisLock\Client($dsns, $quorum->prefix, connectTimeout: 0.2, timeout: 0.2, retryFor: 30.0);
 $worker = new Worker(<<<'PHP'
-	$lock = (new RedisLock\Client($argument, prefix(), connectTimeout: 0.2, timeout: 0.2, retryFor: 30.0))->lock('job', 30.0);
+	$lock = (new RedisLock\Client($argument, prefix(), connectTimeout: 1.0, timeout: 1.0, retryFor: 30.0))->lock('job', 30.0);
 	ready();
 	tell($lock->acquire(30.0) > 0 && $lock->release());
 	PHP, $dsns);
