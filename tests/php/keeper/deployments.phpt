@@ -25,6 +25,7 @@ foreach ($ways as $way => [$client, $owner, $fail]) {
 	$fence = $lock->acquire();
 	// Just after a fail-over a node may still say that another one has it.
 	$state = fn () => is_int($end = $owner()->connect()->command('EVAL', RespConnection::EXPIRES_AT . 'return expires_at(KEYS[1])', 1, lock_key('job'))) ? $end : 0;
+	wait_until(fn () => is_replicated($owner()->connect()), "$way: the replicas have it");
 	$fail();
 	wait_until(fn () => $state() > 0, "$way: another server has it");
 	$before = $state();
@@ -39,7 +40,7 @@ foreach ($ways as $way => [$client, $owner, $fail]) {
 }
 
 // A majority is gone: told before the lease ends, and the servers need not say anything.
-$lock = $quorum->lock('job', 2.0, renewFor: 3600.0);
+$lock = $quorum->lock('job', 4.0, renewFor: 3600.0);
 $left = null;
 $job = function () use ($nodes, $lock, &$left) {
 	$nodes[1]->signal('STOP');
@@ -50,7 +51,7 @@ $job = function () use ($nodes, $lock, &$left) {
 	}
 };
 throws(RedisLock\LostException::class, fn () => $lock->synchronized($job), 'no majority', 'its lease is about to end, and Redis does not renew it');
-between(0.001, 0.5, $left, 'told while the lease still lasts');
+between(0.001, 1.0, $left, 'told while the lease still lasts');
 $nodes[1]->signal('CONT');
 done();
 ?>

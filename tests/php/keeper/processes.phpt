@@ -11,7 +11,7 @@ posix
 require __DIR__ . '/kept.inc';
 
 $client = client();
-$parent = $client->lock('parent', 1.5, renewFor: 3600.0);
+$parent = $client->lock('parent', 4.5, renewFor: 3600.0);
 $fence = $parent->acquire();
 wait_until(fn () => RedisLock::stats()['renewed'] > 0, 'the thread is at work');
 
@@ -60,16 +60,16 @@ same('finished', $inside, 'a child that was forked in a callback finishes it');
 // Many forks while the thread is busy, and its connection breaks: no child hangs, whatever it uses.
 $server = RedisServer::start();
 $look = $server->connect();
-$busy = array_map(fn (int $i) => $server->client(prefix())->lock("busy $i", 2.0, renewFor: 3600.0), range(1, 100));
+$look->must('ACL', 'SETUSER', 'parent', 'on', '>x', '~*', '+@all');
+$busy = array_map(fn (int $i) => (new RedisLock\Client($server->dsn('parent:x'), prefix()))->lock("busy $i", 2.0, renewFor: 3600.0), range(1, 100));
 array_map(fn (RedisLock $lock) => $lock->acquire(), $busy);
 $children = [];
 for ($i = 0; $i < 60; $i++) {
-	$i % 10 === 0 && $look->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
+	$i % 10 === 0 && $look->must('CLIENT', 'KILL', 'USER', 'parent');
 	usleep(random_int(0, 3000));
 	$children[] = $pid = pcntl_fork();
 	if ($pid === 0) {
-		$lock = (new RedisLock\Client($server->dsn(), prefix()))->lock("forked $i", 5.0, renewFor: 3600.0);
-		// The next one that breaks connections may meet this one as well: without a wait that would be an exception.
+		$lock = (new RedisLock\Client($server->dsn(), prefix(), timeout: 10.0))->lock("forked $i", 30.0, renewFor: 3600.0);
 		$fine = $lock->acquire(5.0) !== null && $lock->release() && !$busy[0]->isHeld();
 		posix_kill(posix_getpid(), $fine ? SIGKILL : SIGTERM);
 	}
@@ -111,7 +111,7 @@ if (getenv('TEST_ASAN')) {
 $workers = [];
 foreach ($ends as $how => [$code]) {
 	$workers[$how] = new Worker('require_once ' . var_export(__DIR__ . '/kept.inc', true) . ';
-		$lock = client()->lock($argument, 1.0, renewFor: 3600.0); $lock->acquire(); usleep(500_000);
+		$lock = client()->lock($argument, 2.0, renewFor: 3600.0); $lock->acquire(); usleep(1_000_000);
 		tell((int) redis()->expiresAt(lock_key($argument))); hear(); ' . $code, "end by $how");
 }
 foreach ($ends as $how => [$code, $released, $status]) {
@@ -120,9 +120,11 @@ foreach ($ends as $how => [$code, $released, $status]) {
 	['output' => $output, 'status' => $seen] = $workers[$how]->end();
 	same(["", $status], [$output, $seen], "$how: it ends");
 	if ($released) {
+		// Nobody waited for the release. The server reads it in the same pass as this, at the latest.
+		redis()->must('PING');
 		same(true, is_free("end by $how"), "$how: given back at once");
 	} else {
-		between(-2, 1000, redis()->must('PTTL', lock_key("end by $how")), "$how: at most one lease is left");
+		between(-2, 2000, redis()->must('PTTL', lock_key("end by $how")), "$how: at most one lease is left");
 		wait_until_free("end by $how", seconds: 5.0);
 	}
 }

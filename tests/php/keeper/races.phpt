@@ -48,17 +48,17 @@ check($seen['inside'] + $seen['at the end'] === $rounds, 'each loss is told once
 same([0, 0, 0], [$seen['behind it'], $seen['twice'], $seen['another lock']], 'and nowhere else');
 check($seen['inside'] > 0 && $seen['at the end'] > 0, 'both sides of the end were met', seen: $seen);
 
-// Many locks at once, renewed every 0.2 s, while their owners do something else with each of them.
+// Many locks at once, renewed every 0.6 s, while their owners do something else with each of them.
 $wrong = [];
 $check = function (bool $holds, string $what) use (&$wrong) {
 	$holds || $wrong[$what] = ($wrong[$what] ?? 0) + 1;
 };
 $key = fn (RedisLock $lock): mixed => redis()->must('GET', lock_key($lock->name));
 for ($i = 0; $i < $rounds; $i += 100) {
-	$locks = array_map(fn (int $n) => $client->lock("many $n", 0.6, renewFor: 3600.0), range(1, 100));
+	$locks = array_map(fn (int $n) => $client->lock("many $n", 1.8, renewFor: 3600.0), range(1, 100));
 	array_map(fn (RedisLock $lock) => $check($lock->acquire() !== null, 'acquire'), $locks);
 	$attached = [];
-	usleep(random_int(150_000, 200_000));
+	usleep(random_int(550_000, 600_000));
 	foreach ($locks as $n => $lock) {
 		usleep(random_int(0, 500));
 		switch ($n % 4) {
@@ -67,7 +67,7 @@ for ($i = 0; $i < $rounds; $i += 100) {
 				$check($key($lock) === null, 'the key after release');
 				break;
 			case 1:
-				$attached[] = $other = $client->lock($lock->name, 0.6, renewFor: 3600.0);
+				$attached[] = $other = $client->lock($lock->name, 1.8, renewFor: 3600.0);
 				$check($other->attach($lock->detach()) !== null, 'attach');
 				break;
 			case 2:
@@ -78,7 +78,7 @@ for ($i = 0; $i < $rounds; $i += 100) {
 				$lock->detach();
 		}
 	}
-	usleep(800_000);
+	usleep(2_400_000);
 	foreach ($locks as $n => $lock) {
 		$n % 4 === 3 && $check($key($lock) === null, 'renewed after detach');
 	}

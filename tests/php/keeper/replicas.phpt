@@ -47,7 +47,7 @@ $repeat($last(), 'a repeated attach');
 
 $replica = RedisServer::start(tcp: true);
 $replica->connect()->must('REPLICAOF', '127.0.0.1', $master->port);
-wait_until(fn () => is_replicated($redis), 'the replica is there');
+wait_until(fn () => is_replicated($replica->connect()) && is_replicated($redis), 'the replica is there');
 $plain = (new RedisLock\Client($master->dsn(), prefix()))->lock('plain', 3.0, renewFor: 600.0);
 $strict = (new RedisLock\Client($master->dsn('', 'replicas=1'), prefix()))->lock('strict', 3.0, renewFor: 600.0);
 check($plain->acquire() && $strict->acquire(20.0), 'two clients of one server');

@@ -10,6 +10,9 @@ posix
 <?php
 require __DIR__ . '/kept.inc';
 
+// The loss must be seen between a third and four fifths of it. Later the exception says that the lease is about to end.
+const LEASE = 1.5;
+
 /** Code that only an exception ends. A test that does not work ends it after a while. */
 function forever(): never
 {
@@ -175,9 +178,11 @@ foreach ($cases as $name => $case) {
 	$loses = (new ReflectionFunction($callback))->getNumberOfParameters() > 0;
 	$method = $method === 'guard' ? 'synchronized' : 'guard';
 	$log = [];
-	$lock = $client->lock('job', 0.3, renewFor: 600.0);
+	$lock = $client->lock('job', LEASE, renewFor: 600.0);
 	$method === 'guard' && $lock->acquire();
 	$run = function () use ($callback, $lock, $loses) {
+		// Sleep until shortly before the renewal, instead of spinning.
+		usleep((int) ((LEASE / 3 - 0.1) * 1e6));
 		if ($loses) {
 			return $callback(fn () => lose($lock), $lock);
 		}
@@ -191,7 +196,7 @@ foreach ($cases as $name => $case) {
 }
 
 // Only the fiber that holds the lock hears of it.
-$lock = $client->lock('job', 0.3, renewFor: 600.0);
+$lock = $client->lock('job', LEASE, renewFor: 600.0);
 $told = [];
 $fiber = function (string $who, callable $work) use (&$told) {
 	return new Fiber(function () use ($who, $work, &$told) {
@@ -221,8 +226,8 @@ while (!$owner->isTerminated()) {
 same(['owner'], $told, 'told in the fiber of the lock, and in no other');
 
 // Two locks are lost: the outer job is what ends.
-$outer = $client->lock('outer', 0.3, renewFor: 600.0);
-$inner = $client->lock('inner', 0.3, renewFor: 600.0);
+$outer = $client->lock('outer', LEASE, renewFor: 600.0);
+$inner = $client->lock('inner', LEASE, renewFor: 600.0);
 throws(RedisLock\LostException::class, fn () => $outer->synchronized(fn () => $inner->synchronized(function () use ($outer, $inner) {
 	try {
 		$outer->fence();
@@ -236,18 +241,23 @@ throws(RedisLock\LostException::class, fn () => $outer->synchronized(fn () => $i
 
 // Who catches it and goes on has a second to undo things, and then hears it again and again.
 $times = [];
-$job = function () use (&$times) {
-	take_away('job');
+$job = function () use (&$times, &$untold) {
+	$untold = hrtime(true) / 1e9;
 	while (count($times) < 4) {
 		try {
+			if ($times === []) {
+				take_away('job');
+				// The second begins with the throw: after the last of these moments, and before the catch block.
+				for ($end = $untold + 20; $untold < $end; $untold = hrtime(true) / 1e9);
+			}
 			forever();
 		} catch (RedisLock\LostException) {
 			$times[] = hrtime(true) / 1e9;
 		}
 	}
 };
-throws(RedisLock\LostException::class, fn () => $client->lock('job', 0.3, renewFor: 600.0)->synchronized($job), 'and the end says it, too', 'we no longer owned it when the callback returned');
-between(1.0, 5.0, $times[1] - $times[0], 'a second for undoing');
+throws(RedisLock\LostException::class, fn () => $client->lock('job', LEASE, renewFor: 600.0)->synchronized($job), 'and the end says it, too', 'we no longer owned it when the callback returned');
+between(1.0, 5.0, $times[1] - $untold, 'a second for undoing');
 between(0.0, 1.0, $times[3] - $times[1], 'then at once');
 done();
 ?>
