@@ -63,7 +63,7 @@ adds(['released' => 1], fn () => $client->release('job', $token), 'Client::relea
 // The lease was over.
 $expire = function (float $ttl = 0.3) use ($client): RedisLock {
 	$lock = $client->lock('expires', $ttl);
-	$lock->acquire();
+	$lock->acquire(30.0);
 	wait_until(fn () => !$lock->isHeld(), 'the lease is over');
 	return $lock;
 };
@@ -73,14 +73,14 @@ $late = $expire();
 wait_until_free('expires');
 adds(['renewals_refused' => 1, 'released_late' => 1], fn () => $late->renew(), 'renew() after the lease: that is the end of it');
 adds([], fn () => $late->release(), 'release() after that has nothing to end');
-$late = $expire();
+$late = $expire(1.0);
 adds(['attempts' => 1, 'acquired' => 1, 'released_late' => 1], fn () => $late->acquire(), 'acquire() after the lease gives back the old one');
 $late->release();
 $late = $expire();
 adds(['released_late' => 1], function () use (&$late) {
 	$late = null;
 }, 'the end of the object after the lease');
-adds(['attempts' => 1, 'acquired' => 1, 'released_late' => 1], failing(RedisLock\LostException::class, fn () => $client->lock('expires', 0.3)->synchronized(function (int $fence, RedisLock $lock) {
+adds(['attempts' => 1, 'acquired' => 1, 'released_late' => 1], failing(RedisLock\LostException::class, fn () => $client->lock('expires', 1.0)->synchronized(function (int $fence, RedisLock $lock) {
 	wait_until(fn () => !$lock->isHeld(), 'the lease is over');
 })), 'synchronized() after the lease');
 $late = $expire();

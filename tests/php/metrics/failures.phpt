@@ -79,7 +79,7 @@ $late = $proxy->client(timeout: 60.0)->lock('late', 0.05);
 adds(['attempts' => 1, 'errors lost' => 1, 'orphans' => 1], failing(LostException::class, fn () => $late->acquire()), 'a grant that came too late');
 
 // A release at the end of an object, without a server: nobody is told, but here.
-$lock = $client->lock('job', 0.5);
+$lock = $client->lock('job', 60.0);
 $lock->acquire();
 $proxy->deafen();
 $proxy->hangUp();

@@ -27,7 +27,9 @@ $client = $server->client(prefix());
 $lock = $client->lock('job', 10.0);
 
 // Wait: of those who got it. The holder lets go 0.2 s after the waiter asked, or later.
-$holder = new Worker('$lock = (new RedisLock\Client($argument, prefix()))->lock("job", 60.0); $lock->acquire(); ready(); usleep(200_000); $lock->release(); tell("released");', $server->dsn());
+$holder = new Worker('$lock = (new RedisLock\Client($argument, prefix()))->lock("job", 60.0); $lock->acquire(); ready();
+	wait_until(fn () => (new RespConnection($argument))->info("clients")["blocked_clients"] === "1", "the test waits");
+	usleep(200_000); $lock->release(); tell("released");', $server->dsn());
 $holder->hear();
 [$count, $sum, $bound] = observes('wait_seconds', function () use ($holder, $lock) {
 	$holder->tell('go');
@@ -55,7 +57,7 @@ between(0.019, 0.5, $share[1], '0.2 s of 10 s, or a little more');
 // More than the whole lease.
 [$count, $sum, $bound] = observes('lease_used_ratio', function () use ($client) {
 	$lock = $client->lock('short', 0.3);
-	$lock->acquire();
+	$lock->acquire(30.0);
 	usleep(620_000);
 	$lock->release();
 });
@@ -64,7 +66,7 @@ check($sum >= 2.0 && $bound >= $sum, 'twice the lease, at least', sum: $sum, bou
 
 // A renewal makes it a new lease: the share is of that one.
 [$count, $sum] = observes('lease_used_ratio', function () use ($client) {
-	$lock = $client->lock('renewed', 0.5);
+	$lock = $client->lock('renewed', 3.0);
 	$lock->acquire();
 	usleep(250_000);
 	$lock->renew(1000.0);

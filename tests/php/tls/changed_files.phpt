@@ -66,6 +66,8 @@ $capath = new Folder();
 same(false, $connects(['capath' => $capath->path]), 'capath: empty');
 $hash = trim(openssl('x509', '-noout', '-hash', '-in', $ca->file));
 copy($ca->file, "$capath->path/$hash.0");
+// File times are coarse: the removal below could get the same one.
+touch($capath->path, time() - 60);
 same(true, $connects(['capath' => $capath->path]), 'capath: added');
 unlink("$capath->path/$hash.0");
 same(false, $connects(['capath' => $capath->path]), 'capath: removed');

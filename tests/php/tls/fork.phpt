@@ -70,6 +70,7 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	$pid === 0 && exit(7);
 	pcntl_waitpid($pid, $status);
 	same([true, 7], [pcntl_wifexited($status), pcntl_wexitstatus($status)], "$version: the child is through");
+	wait_until(fn () => count(tls_clients($server)) <= 1, 'the connection of the child is gone');
 	same($own, array_keys(tls_clients($server)), "$version: and the parent's connection is what it was");
 	same(true, $lock->release(), "$version: the parent gives the lock back");
 }

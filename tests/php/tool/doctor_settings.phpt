@@ -35,9 +35,12 @@ check(!isset(doctor([], $dsn('timeout=1'))['ids']['timeout-lease']), 'and with a
 
 // Clients.
 $look->must('CONFIG', 'SET', 'maxclients', '10');
+$clients = fn (string $count) => wait_until(fn () => $look->info('clients')['connected_clients'] === $count, 'doctor has left');
+$clients('1');
 $crowd = array_map(fn () => $good->connect(), range(1, 7));
 array_map(fn (RespConnection $one) => $one->must('PING'), $crowd);
 found(doctor([], $at($good)), 'max-clients', 'warning', 'nearly too many clients');
+$clients('8');
 array_push($crowd, ...array_map(fn () => $good->connect(), range(1, 2)));
 array_map(fn (RespConnection $one) => $one->must('PING'), $crowd);
 found(doctor([], $at($good)), 'refused', 'problem', 'too many clients', 'max number of clients');

@@ -56,7 +56,8 @@ foreach ([3, 5] as $count) {
 	found(doctor([], $environment), 'unreachable', 'problem', 'doctor', $quorum->address(1));
 	$quorum->boot(...range(1, intdiv($count, 2)));
 	found(doctor([], $environment), 'node-new', 'problem', 'one that lost its memory');
-	tool(['run', 'other', 'true'], $environment);
+	// A lock does not wait for a node that is slow to connect.
+	wait_until(fn () => tool(['run', 'other', 'true'], $environment) && $quorum->look(1)->must('EXISTS', $quorum->nodeKey()), 'the node was asked');
 	found(doctor([], $environment), 'node-sits-out', 'warning', 'and was asked for a lock since', $quorum->address(1));
 
 	same(0, tool(['release', 'job', '--force', '--yes'], $environment)['status'], 'release --force');

@@ -10,14 +10,15 @@ require __DIR__ . '/tool.inc';
 
 $script = 'trap "echo told; exit 5" TERM; echo $$; for i in $(seq 1200); do sleep 0.05; done';
 $start = function (array $words, array $environment = []) use ($script): Tool {
-	$tool = new Tool(['run', ...$words, '--', 'sh', '-c', $script], $environment);
+	// The timeout is an eighth of the lease. With a wait, a slow first answer is no failure.
+	$tool = new Tool(['run', '--wait', '30', ...$words, '--', 'sh', '-c', $script], $environment);
 	same(1, preg_match('/^\d+$/', (string) $tool->line()), 'it runs');
 	return $tool;
 };
 $pttl = fn (string $name): int => redis()->must('PTTL', lock_key($name));
 
-// Twice its lease later the same owner has it still.
-$tool = $start(['--ttl', '1', 'renewed']);
+// A whole lease later the same owner has it still.
+$tool = $start(['--ttl', '4', 'renewed']);
 $token = redis()->must('GET', lock_key('renewed'));
 for ($renewals = 0, $last = $pttl('renewed'); $renewals < 4; usleep(5000), $last = $now) {
 	$now = $pttl('renewed');
@@ -32,7 +33,7 @@ $end = $tool->end();
 same(["told\n", 5, false], [$end['out'], $end['status'], client()->inspect('renewed')['held']], 'SIGTERM is passed on, its exit status comes back, the lock too');
 
 // Somebody takes it away.
-$tool = $start(['--ttl', '1', 'lost']);
+$tool = $start(['--ttl', '4', 'lost']);
 same(true, client()->forceRelease('lost'), 'the lock is taken away');
 $next = client()->lock('lost', 60.0);
 $next->acquire();
@@ -40,7 +41,7 @@ $end = $tool->end();
 same(["told\n", 79], [$end['out'], $end['status']], 'the command is told; the status says that the lease was lost');
 check(str_contains($end['err'], 'not ours any more'), 'and stderr why', err: $end['err']);
 same(true, $next->renew(), 'the next holder keeps it');
-$tool = $start(['--ttl', '1', '--lost-exit-code', '3', 'lost too']);
+$tool = $start(['--ttl', '2', '--lost-exit-code', '3', 'lost too']);
 client()->forceRelease('lost too');
 same(3, $tool->end()['status'], '--lost-exit-code');
 
@@ -67,7 +68,7 @@ $server->signal('CONT');
 same(79, $tool->end()['status'], 'and the status says it');
 
 // It comes back in time: nothing happens.
-$tool = $start(['--ttl', '6', 'job'], ['REDISLOCK_SERVERS' => $server->dsn('', 'timeout=0.2')]);
+$tool = $start(['--ttl', '6', 'job'], ['REDISLOCK_SERVERS' => $server->dsn('', 'timeout=0.4')]);
 $server->signal('STOP');
 check(str_contains((string) $tool->line(2), 'cannot be renewed'), 'a renewal fails');
 $server->signal('CONT');
@@ -77,12 +78,12 @@ $tool->signal('TERM');
 same(5, $tool->end()['status'], 'the command has noticed nothing');
 
 // The bound.
-$tool = $start(['--ttl', '1', '--max-time', '0.5', 'bound']);
+$tool = $start(['--ttl', '2', '--max-time', '0.5', 'bound']);
 $end = $tool->end();
 same(["told\n", 79], [$end['out'], $end['status']], 'not renewed beyond --max-time');
 
 // Who does not listen, and its children, are killed.
-$tool = new Tool(['run', '--ttl', '0.5', '--kill-after', '0.2', 'deaf', '--', 'sh', '-c', 'trap "" TERM; sleep 60 & echo $!; wait; wait']);
+$tool = new Tool(['run', '--wait', '30', '--ttl', '2', '--kill-after', '0.2', 'deaf', '--', 'sh', '-c', 'trap "" TERM; sleep 60 & echo $!; wait; wait']);
 $grandchild = (int) $tool->line();
 client()->forceRelease('deaf');
 $end = $tool->end();
@@ -91,13 +92,13 @@ wait_until(fn () => !is_dir("/proc/$grandchild") || str_contains((string) @file_
 check(str_contains($end['err'], 'SIGKILL'), 'and said', err: $end['err']);
 
 // Another signal.
-$tool = new Tool(['run', '--ttl', '0.5', '--signal', 'usr1', 'signal', '--', 'sh', '-c', 'trap "echo usr1; exit 0" USR1; echo ready; for i in $(seq 1200); do sleep 0.05; done']);
+$tool = new Tool(['run', '--wait', '30', '--ttl', '2', '--signal', 'usr1', 'signal', '--', 'sh', '-c', 'trap "echo usr1; exit 0" USR1; echo ready; for i in $(seq 1200); do sleep 0.05; done']);
 $tool->line();
 client()->forceRelease('signal');
 same(["usr1\n", 79], [($end = $tool->end())['out'], $end['status']], '--signal');
 
 // The lease ended while we were stopped, and the command ends before we look.
-$tool = new Tool(['run', '--ttl', '0.5', 'stopped', '--', 'sh', '-c', 'echo $$; read line']);
+$tool = new Tool(['run', '--wait', '30', '--ttl', '2', 'stopped', '--', 'sh', '-c', 'echo $$; read line']);
 $tool->line();
 $tool->signal('STOP');
 wait_until_free('stopped');

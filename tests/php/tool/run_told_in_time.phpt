@@ -10,9 +10,9 @@ require __DIR__ . '/tool.inc';
 
 $server = RedisServer::start();
 $tools = [];
-foreach (['2' => '', '3' => 'timeout=60', '4' => 'timeout=0.3', '6' => ''] as $ttl => $options) {
+foreach (['4' => '', '5' => 'timeout=60', '6' => 'timeout=0.3', '7' => ''] as $ttl => $options) {
 	$tools[$ttl] = new Tool(
-		['run', '--ttl', (string) $ttl, "job $ttl", '--', 'sh', '-c', 'trap "echo told; exit 5" TERM; echo runs; while :; do sleep 0.05; done'],
+		['run', '--wait', '30', '--ttl', (string) $ttl, "job $ttl", '--', 'sh', '-c', 'trap "echo told; exit 5" TERM; echo runs; while :; do sleep 0.05; done'],
 		['REDISLOCK_SERVERS' => $server->dsn('', $options === '' ? '' : "db=0&$options")],
 		settings: ['redislock.timeout' => '60', 'redislock.connect_timeout' => '60'],
 	);

@@ -11,8 +11,12 @@ require __DIR__ . '/tool.inc';
 $server = RedisServer::start();
 $environment = ['REDISLOCK_SERVERS' => $server->dsn(), 'REDISLOCK_PREFIX' => 'test:'];
 $client = $server->client('test:');
-$event = function (Tool $tool, string $wanted, string $what): array {
+$event = function (Tool $tool, string $wanted, string $what, bool $handOver = false): array {
 	$seen = json_decode((string) $tool->line(), true);
+	if ($handOver && ($seen['event'] ?? null) === 'reserved') {
+		// The tool has looked between the release and the waiter's claim.
+		$seen = json_decode((string) $tool->line(), true);
+	}
 	same($wanted, $seen['event'] ?? null, $what);
 	return $seen ?? [];
 };
@@ -28,9 +32,10 @@ $lock->renew(120.0);
 $event($tool, 'renewed', 'renewed');
 $waiter = new Worker('$lock = (new RedisLock\Client($argument, "test:"))->lock("job", 60.0); tell($lock->acquire(30.0)); hear(); $lock->release(); tell(1);', $server->dsn());
 $event($tool, 'waiting', 'somebody waits');
+wait_until(fn () => $server->connect()->info('clients')['blocked_clients'] === '1', 'the waiter is in the queue');
 $lock->release();
 $second = $waiter->hear();
-$seen = $event($tool, 'acquired', 'handed over');
+$seen = $event($tool, 'acquired', 'handed over', handOver: true);
 same($second, $seen['lock']['fence'], 'with the fence of the waiter');
 // The flag that somebody waits ends by itself.
 $event($tool, 'nobody-waits', 'nobody waits any more');
