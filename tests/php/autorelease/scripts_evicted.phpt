@@ -51,6 +51,7 @@ $copies = fn () => array_map(fn (RedisServer $node) => $node->connect()->must('E
 $quorum->lock('job', 60.0)->acquire();
 $lock = $quorum->lock('job', 60.0);
 // The third node still owes its answer to the acquire when the release is written.
+array_map(fn (FaultProxy $proxy) => $proxy->waitQuiet(), $proxies);
 wait_until(fn () => $copies() === [0, 0, 0], 'the first release has arrived');
 $proxies[2]->onReply('*', 'hold');
 check($lock->acquire() > 0, 'two nodes are a majority');

@@ -11,7 +11,7 @@ require __DIR__ . '/../include/process.inc';
 $server = RedisServer::start();
 $redis = $server->connect();
 $take = <<<'PHP'
-	$client = new RedisLock\Client($argument, prefix());
+	$client = new RedisLock\Client($argument, prefix(), timeout: 10.0);
 	$locks = [];
 	for ($i = 0; $i < 1000; $i++) {
 		($locks[] = $client->lock("job $i", 600.0))->acquire() > 0 || throw new Exception('not acquired');

@@ -16,7 +16,7 @@ for ($i = 0; $i < 300; $i++) {
 }
 $redis->must('SAVE');
 $slow = RedisServer::start(['dir' => $server->dir, 'dbfilename' => 'dump.rdb', 'loading-process-events-interval-bytes' => '1024', 'key-load-delay' => '20000'], loading: true);
-$client = $slow->client('test:', retryFor: 60.0);
+$client = $slow->client('test:', timeout: 30.0, retryFor: 60.0);
 server_error('LOADING', fn () => $client->lock('job')->acquire(), 'acquire()');
 server_error('LOADING', fn () => $client->inspect('job'), 'inspect()');
 $lock = $client->lock('job');

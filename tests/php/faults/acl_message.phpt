@@ -33,7 +33,7 @@ $all = function (RedisLock\Client $client) use ($redis, $server): array {
 			return $client->lock('job')->acquire(0.05) === null;
 		},
 		'acquire, handed over' => function () use ($client, $direct) {
-			$direct->lock('job', 0.2, false)->acquire();
+			$direct->lock('job', 0.2, false)->acquire(10.0);
 			return $client->lock('job', 60.0, false)->acquire(10.0) > 0;
 		},
 		'renew' => fn () => $direct->lock('job', 60.0, false)->acquire(0.0, 'token') && $client->renew('job', 'token', 90.0),

@@ -77,15 +77,16 @@ $proxy->waitQuiet();
 check($holder('by hand') !== null, 'without autoRelease it stays');
 
 // More sends than the object remembers: a long wait on a server that answers nothing.
-$lock = $proxy->client(timeout: 0.05)->lock('many', 60.0);
+$lock = $client->lock('many', 60.0);
 $proxy->forget();
-$proxy->onReply('acquire', 'swallow', times: 0);
+$proxy->onReply('acquire', 'swallow');
+$proxy->onReply('acquire', 'cut', times: 0);
 throws(RedisLock\UncertainException::class, fn () => $lock->acquire(5.0), 'unknown', 'acquire');
 check($proxy->count('acquire') > 16, 'it was tried many times', count: $proxy->count('acquire'));
 $proxy->clear();
 $fence = (int) $redis->must('GET', fence_key('many'));
-check(despite_timeouts($lock->acquire(...)) >= $fence, 'the next acquire gets it at once');
-same(true, despite_timeouts($lock->release(...)), 'given back');
+check($lock->acquire() >= $fence, 'the next acquire gets it at once');
+same(true, $lock->release(), 'given back');
 same(null, $holder('many'), 'free');
 done();
 ?>

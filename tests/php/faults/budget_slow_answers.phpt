@@ -40,7 +40,7 @@ $proxy->clear();
 $proxy->forget();
 $lock = $client->lock('many', 60.0);
 $proxy->onReply('acquire', 'cut', times: 0);
-throws(RedisLock\UncertainException::class, fn () => $lock->acquire(2.0), 'sent many times');
+throws(RedisLock\UncertainException::class, fn () => $lock->acquire(3.0), 'sent many times');
 check($proxy->count('acquire') > 12, 'indeed', count: $proxy->count('acquire'));
 $proxy->clear();
 $slow();

@@ -24,6 +24,7 @@ foreach (['cut', 'swallow', 'truncate', 'hold'] as $fault) {
 			unset($lock);
 			same(['acquire'], $proxy->names(), "$name: nothing else was sent");
 			if ($what === 'executed') {
+				$proxy->waitAnswered('acquire', 1);
 				same('owner', $redis->must('GET', lock_key($name)), "$name: it is held by that token");
 				same(true, $proxy->client()->release($name, 'owner'), "$name: who knows it can give it back");
 			} elseif ($fault === 'hold') {

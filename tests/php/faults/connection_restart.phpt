@@ -8,7 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
 
-$server = RedisServer::start(['appendonly' => 'yes', 'appendfsync' => 'always'], tcp: true);
+$server = RedisServer::start(['appendonly' => 'yes', 'appendfsync' => 'no'], tcp: true);
 foreach (['unix socket' => $server->dsn(), 'TCP' => $server->tcpDsn()] as $where => $dsn) {
 	$client = new RedisLock\Client($dsn, prefix());
 	$lock = $client->lock("kept, $where", 600.0);

@@ -31,6 +31,8 @@ $lock = fn (float $connectTimeout) => (new RedisLock\Client(
 throws(RedisLock\ConnectionException::class, fn () => $lock(0.05)->acquire(), 'no answer in time');
 throws(RedisLock\ConnectionException::class, fn () => $lock(0.05)->acquire(), 'nor for the next one', 'no connection within');
 same($before + 1, $threads(), 'both wait for the same look-up');
+$asked = fn (): int => wait_until(fn () => $names->ask(false) ?: null, 'the thread has sent its question');
+$asked();
 same(1, $names->ask(true), 'one name was asked for');
 wait_until(fn () => $threads() === $before, 'the look-up ends, and nobody waits for it');
 
@@ -42,7 +44,7 @@ for ($i = 1; $i <= 3; $i++) {
 	same(true, $each->release(), "call $i: release");
 	$server->connect()->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
 }
-check($names->ask(false) === 1, 'and has asked anew');
+check($asked() === 1, 'and has asked anew');
 done();
 ?>
 --EXPECT--

@@ -18,11 +18,11 @@ $holder = new Worker(<<<'PHP'
 	$lock = client()->lock('job', 600.0);
 	while (hear() === 'hold') {
 		tell($lock->acquire(60.0));
-		hear();
+		$span = hear();
 		// So that the other one waits by then; and the signal comes at any moment around the end of its acquire().
 		wait_until(fn () => redis()->info('clients')['blocked_clients'] !== '0', 'somebody waits');
 		$lock->release();
-		for ($at = hrtime(true) + random_int(0, 300_000); hrtime(true) < $at;);
+		for ($at = hrtime(true) + random_int(0, $span); hrtime(true) < $at;);
 		posix_kill($argument, SIGUSR1);
 		tell('sent');
 	}
@@ -34,7 +34,8 @@ for ($i = 0; $i < ROUNDS; $i++) {
 	$holder->ask('hold') > 0 || check(false, "round $i: the other one holds it");
 	$fence = null;
 	try {
-		$holder->tell('wait');
+		// In nanoseconds. It grows until it covers the time that a hand-over takes on this machine.
+		$holder->tell($span = $had['fence'] === 0 ? 300_000 * ($i + 1) : $span);
 		$fence = $lock->acquire(60.0);
 		// The signal may still be on its way. PHP itself leaks a string if a handler throws while a function returns it.
 		while (true) {
@@ -71,7 +72,15 @@ $ways = [
 	},
 ];
 foreach ($ways as $what => $work) {
-	$late = new Worker('hear(); wait_until(fn () => redis()->must("EXISTS", lock_key("job")) === 1, "it holds the lock"); usleep(50_000); posix_kill($argument, SIGUSR1);', getmypid());
+	$late = new Worker(<<<'PHP'
+		hear();
+		wait_until(fn () => !is_free('job'), 'it holds the lock');
+		// Only the loop uses that much CPU time. Elapsed time would not show that acquire() has returned.
+		$ticks = fn (): int => (int) explode(' ', strrchr(file_get_contents("/proc/$argument/stat"), ')'))[12];
+		$before = $ticks();
+		wait_until(fn () => $ticks() >= $before + 5, 'it is in its loop');
+		posix_kill($argument, SIGUSR1);
+		PHP, getmypid());
 	$late->tell('go');
 	try {
 		$work($lock);

@@ -51,6 +51,7 @@ same(null, $lock->acquire(0.0, 'owner'), 'an unknown script, and a reservation f
 same('handoff:4711', $redis->must('GET', $key), 'as it was');
 
 // Two commands where a reservation is met, one where none is.
+$reserve(picked_up: true);
 $acquires = fn (): int => $redis->calls()['evalsha'] ?? 0;
 $before = $acquires();
 same(null, $client->lock('job')->acquire(), 'reserved');

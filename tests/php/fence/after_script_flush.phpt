@@ -66,6 +66,8 @@ same('begins', $worker->hear(), 'the worker begins');
 for ($i = 0; $i < 2000; $i++) {
 	$flush();
 }
+// The worker may have had little CPU time so far. A cycle sends three scripts at most.
+wait_until(fn () => $flush() && ($redis->calls()['eval'] > 350 || $worker->hasSpoken()), 'it has met enough flushes');
 $cycles = $worker->ask('stop');
 check(is_int($cycles) && $cycles > 100, 'the worker took the lock again and again and nothing was wrong', cycles: $cycles);
 check($redis->calls()['eval'] > 100, 'scripts had to be sent whole, again and again', calls: $redis->calls());

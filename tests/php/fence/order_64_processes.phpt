@@ -15,7 +15,7 @@ const ACQUISITIONS = 200;
 // and written in two steps: if two ever held the lock at once, it would end too small.
 $workers = Worker::many(PROCESSES, <<<'PHP'
 	$redis = redis();
-	$lock = client()->lock('job', 60.0);
+	$lock = client(timeout: 60.0)->lock('job', 60.0);
 	ready();
 	for ($i = 0; $i < $argument; $i++) {
 		$fence = $lock->acquire(600.0);

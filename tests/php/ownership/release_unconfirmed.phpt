@@ -62,7 +62,7 @@ foreach (['release()' => '$lock->release(confirm: false);', 'the end of the obje
 }
 
 // The lease is over: then the answer is worth waiting for.
-$late = $proxy->client()->lock('late', 0.05, false);
+$late = $proxy->client()->lock('late', 1.0, false);
 $late->acquire();
 wait_until(fn () => !$late->isHeld(), 'the lease is over');
 wait_until_free('late', $redis);

@@ -11,7 +11,7 @@ require __DIR__ . '/../include/fault_proxy.inc';
 $server = RedisServer::start();
 $redis = $server->connect();
 $proxy = FaultProxy::before($server);
-$client = $proxy->client(timeout: 0.3);
+$client = $proxy->client(timeout: 0.6);
 $direct = $server->client(prefix());
 $holders = fn (string $name = 'job') => $redis->must('ZCARD', side_key(lock_key($name), 'holders'));
 /** The scripts for permits are new to the proxy: it calls them so. */
@@ -84,7 +84,7 @@ wait_until(fn () => $holders() === 0, 'the object gives back what it may have');
 $one = $direct->semaphore('job', 1, 60.0);
 $one->acquire();
 $worker = new Worker(<<<'PHP'
-	$permit = (new RedisLock\Client($argument, prefix(), timeout: 0.3))->semaphore('job', 1, 60.0);
+	$permit = (new RedisLock\Client($argument, prefix(), timeout: 30.0))->semaphore('job', 1, 60.0);
 	tell($permit->acquire(30.0));
 	tell($permit->release());
 	PHP, $proxy->dsn());

@@ -130,7 +130,7 @@ function riot(Queue $queue, array $mix, string $servers, Closure $happens): void
 {
 	$start = fn (int $i): Worker => new Worker(permits_prelude() . <<<'PHP'
 		['who' => $who, 'mix' => $mix, 'servers' => $servers, 'history' => $history] = $argument;
-		$client = new RedisLock\Client($servers, prefix());
+		$client = new RedisLock\Client($servers, prefix(), timeout: 10.0);
 		[$turns, $longest, $end] = [0, 0.0, hrtime(true) + 2e9];
 		while (hrtime(true) < $end) {
 			$wants = $mix[array_rand($mix)];

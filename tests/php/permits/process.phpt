@@ -14,7 +14,7 @@ $client = $queue->server->client(prefix());
 $used = fn (): int => $queue->redis->must('ZCARD', side_key(lock_key('job'), 'holders'));
 $take = <<<'PHP'
 	[$server, $wants, $renewFor] = $argument;
-	$lock = lock_for(new RedisLock\Client($server, prefix()), $wants, 0.9, $renewFor);
+	$lock = lock_for(new RedisLock\Client($server, prefix()), $wants, $renewFor > 0.0 ? 0.9 : 60.0, $renewFor);
 	take($lock, $wants, 0.0) > 0 || exit('not acquired');
 	tell('in');
 	PHP;

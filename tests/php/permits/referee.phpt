@@ -15,6 +15,7 @@ foreach ([['read', 'read', 'read', 'read', 'write'], ['1/3', '1/3', '1/3', '2/3'
 		$workers[0]->signal('STOP');
 		usleep(300_000);
 		$workers[0]->signal('CONT');
+		wait_until(fn () => !file_exists('/proc/' . end($workers)->pid . '/exe'), 'the killed worker is gone');
 	});
 	wait_until(fn () => $queue->redis->must('EXISTS', lock_key('job')) === 0, 'nothing stays locked', 5.0);
 }

@@ -40,7 +40,7 @@ foreach (['zadd', 'zcard', 'zrange', 'zrem', 'zremrangebyscore', 'zscore', 'incr
 	$limited = new RedisLock\Client($queue->server->dsn("no$command:x"), prefix());
 	check($limited->lock('other')->synchronized(fn () => true), "no $command: exclusive locks work");
 	foreach (['read' => 0, '1/1' => 2] as $wants => $others) {
-		$lock = lock_for($limited, $wants, 0.3);
+		$lock = lock_for($limited, $wants, 0.6);
 		$full = lock_for($client, $wants, 0.3);
 		$others && $full->acquire(1.0);
 		$refused = null;

@@ -44,6 +44,7 @@ $lost->acquire();
 $client->forceRelease('v');
 same([false, false, true, true], [$lost->renew(), $lost->release(), is_free('v'), is_free('y')], 'one was lost: the other is given back');
 $client->locks(['v', 'y'])->acquire();
+$client->inspect('v');   // Answered after the destructor's releases.
 same([true, true], [is_free('v'), is_free('y')], 'an object that is gone holds none');
 
 // Redis stops before the end of the callback, and comes back without its memory.
@@ -74,10 +75,11 @@ throws(TypeError::class, fn () => $client->locks(['a', 7]), 'a number', 'every e
 
 // The first lock expires while the second one is waited for: it is taken anew, and both are ours in the end.
 $x->renew(60.0);
-$worker = new Worker('tell("begins"); $locks = client()->locks(["w", "x"], 0.3); $fences = $locks->acquire(30.0); tell([count($fences), $locks->isHeld()]);');
+$fence = lock_state('w')['fence'];
+$worker = new Worker('tell("begins"); $locks = client()->locks(["w", "x"], 1.0); $fences = $locks->acquire(30.0); tell([count($fences), $locks->isHeld()]);');
 $worker->hear();
 $other = $client->lock('w', 60.0);
-wait_until(fn () => !is_free('w'), 'it has the first one');
+wait_until(fn () => lock_state('w')['fence'] !== $fence, 'it has the first one');
 wait_until(fn () => $other->acquire() !== null, 'which expires');
 same([true, true], [$x->release(), $other->release()], 'both are given back');
 same([2, true], $worker->hear(), 'it has both');

@@ -89,6 +89,7 @@ $lock->release();
 throws(RedisLock\RedisLockError::class, fn () => $lock->guard(fn () => check(false, 'it must not run')), 'guard() without a lock', 'does not hold');
 
 // guard() looks at the lease at the end, too. Who gave the lock back in the callback has not lost it.
+$lock = client()->lock('short', 0.5);
 $lock->acquire(10.0);
 $problem = throws(RedisLock\LostException::class, fn () => $lock->guard(function () use ($lock, $outlive) {
 	$outlive($lock);

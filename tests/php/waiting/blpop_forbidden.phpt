@@ -54,6 +54,8 @@ for ($i = 2; $i < count($tries); $i++) {
 array_pop($pauses);
 check(min($pauses) >= 4.9, 'no pause is shorter than 5 ms', pauses: $pauses);
 check(max($pauses) > 30.0, 'they grow', pauses: $pauses);
+// Those that have reached the limit are all alike.
+$pauses = array_filter($pauses, fn (float $pause) => $pause < 250.0);
 check(count(array_unique($pauses)) > count($pauses) / 2, 'and are drawn by lot', pauses: $pauses);
 unset($monitor);
 

@@ -14,7 +14,8 @@ $proxy = FaultProxy::before($queue->server);
 $holder = $queue->server->client(prefix())->lock('job', 60.0);
 $fence = $holder->acquire();
 $line = $queue->line(['w1'], client: ['servers' => $proxy->dsn(), 'timeout' => 0.7]);
-$proxy->onCommand('acquire', 'hold', contains: 'handoff:');
+// Its repeats too, which would race with the other caller.
+$proxy->onCommand('acquire', 'hold', times: 0, contains: 'handoff:');
 same(true, $holder->release(), 'the holder gives it back');
 $proxy->waitHeld(1);
 same(true, $queue->isPickedUp(), 'w1 was woken, and its claim is on its way');
@@ -24,6 +25,7 @@ check($second > $fence, 'somebody else gets the lock', fence: $second);
 $before = lock_state('job', $queue->redis);
 // It is sent again, and the release of the first one lies behind that on the same connection.
 $proxy->waitArrived('release', 1);
+$proxy->clear();
 $proxy->release();
 $proxy->waitAnswered('release', 1);
 same($before, lock_state('job', $queue->redis), 'the claim changes nothing');

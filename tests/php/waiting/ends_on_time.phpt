@@ -30,12 +30,15 @@ same('ready', $worker->hear(), 'connected');
 foreach ([[0.05, 4], [0.7, 4], [4.0, 13]] as [$wait, $most]) {
 	$queue->redis->must('CONFIG', 'RESETSTAT');
 	$got = $worker->ask($wait);
+	// The waiter does not wait long for the server to notice that it left. That takes two turns of the event loop.
+	$queue->redis->must('PING');
+	$queue->redis->must('PING');
 	same(null, $got['fence'], "$wait s: null");
 	// The upper bounds only say that it ends and sleeps: machines that test are slow at times.
 	between($wait, $wait + 5.0, $got['passed'], "$wait s: not before the deadline");
 	between(0.0, 0.25 * $wait + 0.1, $got['cpu'], "$wait s: CPU time");
-	// The BLPOP that was given up is not counted everywhere.
-	between($queue->countsBlocked() ? 3 : 2, $most, $queue->commands(), "$wait s: commands");
+	// The BLPOP that was given up is not counted everywhere. The shortest wait can be over after its first try.
+	between($wait < 0.1 ? 1 : ($queue->countsBlocked() ? 3 : 2), $most, $queue->commands(), "$wait s: commands");
 	same(0, $queue->blocked(), "$wait s: nobody is in the queue afterwards");
 }
 done();

@@ -17,14 +17,20 @@ $client = $queue->server->client(prefix());
 $leaver = new Worker(<<<'PHP'
 	$lock = (new RedisLock\Client($argument, prefix()))->lock('job', 60.0);
 	pcntl_async_signals(true);
-	pcntl_signal(SIGUSR1, fn () => throw new Exception('enough'));
+	pcntl_signal(SIGUSR1, function () use (&$fence, &$signalled) {
+		$signalled = hrtime(true);
+		$fence === null && throw new Exception('enough');
+	});
 	while (hear() === 'wait') {
+		$fence = $signalled = null;
 		try {
-			$lock->acquire(60.0);
+			$fence = $lock->acquire(60.0);
 			$lock->release();
-			tell('acquired');
+			// The signal is late, and must not hit the next round.
+			wait_until(fn () => $GLOBALS['signalled'], 'the signal has arrived');
+			tell(['acquired', 0]);
 		} catch (Exception $exception) {
-			tell($exception->getMessage());
+			tell([$exception->getMessage(), hrtime(true) - $signalled]);
 		}
 	}
 	tell($lock->isHeld());
@@ -54,11 +60,13 @@ for ($i = 0; $i < ROUNDS; $i++) {
 	$begin = hrtime(true);
 	posix_kill($leaver->pid, SIGUSR1);
 	$admin->read();
-	$left += $leaver->hear() === 'enough' ? 1 : 0;
+	[$outcome, $leaving] = $leaver->hear();
+	$left += $outcome === 'enough' ? 1 : 0;
 	[$got, $at] = $other->hear();
 	$got > $fence || check(false, "round $i: the other one has it", got: $got);
-	// A reservation that nobody comes for stands for half a second.
-	$late += $at - $begin > 450_000_000 ? 1 : 0;
+	// A reservation that nobody comes for stands for half a second. That is no fault if the waiter has waited its 20 ms
+	// for the server in vain.
+	$late += $at - $begin > 450_000_000 && $leaving < 20_000_000 ? 1 : 0;
 	same('released', $other->hear(), "round $i: and gives it back");
 }
 check($left > ROUNDS / 2, 'it left by the exception', left: $left);

@@ -21,7 +21,7 @@ foreach ($cases as $case => $break) {
 	$queue->redis->must('CONFIG', 'RESETSTAT');
 	$holder = $queue->server->client(prefix())->lock('job', 60.0);
 	$fence = $holder->acquire();
-	$line = $queue->line(['w1'], client: ['servers' => $proxy->dsn(), 'timeout' => 0.3]);
+	$line = $queue->line(['w1'], client: ['servers' => $proxy->dsn()]);
 	$break($proxy);
 	$proxy->waitArrived('poke', 2);
 	$line += $queue->line(['w2']);

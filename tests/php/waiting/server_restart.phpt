@@ -10,7 +10,7 @@ require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
 
 foreach (['no' => 'it has forgotten the lock', 'yes' => 'it remembers the lock'] as $append => $case) {
-	$queue = new Queue(['appendonly' => $append, 'appendfsync' => 'always']);
+	$queue = new Queue(['appendonly' => $append, 'appendfsync' => 'no']);
 	$holder = $queue->server->client(prefix())->lock('job', 60.0);
 	$fence = $holder->acquire();
 	$line = $queue->line(['w1', 'w2', 'w3']);

@@ -12,9 +12,10 @@ require __DIR__ . '/waiting.inc';
 $queue = new Queue();
 $holder = $queue->server->client(prefix())->lock('job', 60.0);
 $fence = $holder->acquire();
-$line = $queue->line(['w1', 'w2', 'w3']);
+$line = $queue->line(['w1']);
 // A stopped process is woken like any other: the server cannot know.
 $line['w1']->signal('STOP');
+$line += $queue->line(['w2', 'w3']);
 same(true, $holder->release(), 'the holder gives it back');
 same(true, $queue->isPickedUp(), 'w1 was woken');
 $line['w1']->signal('KILL');
