@@ -336,7 +336,7 @@ static int64_t retention(const rl_client *client, int64_t lease_ms)
 static rl_status try_once(rl_lock *lock, rl_call *call, const rl_slice *chosen)
 {
 	rl_buffer node_key = {0};
-	char token[RL_TOKEN_LENGTH];
+	char token[RL_TOKEN_LENGTH] = {0};
 	attempt attempt = {
 		.lock = lock,
 		.token = chosen != NULL ? *chosen : rl_slice_make(token, sizeof(token)),
