@@ -160,7 +160,10 @@ static SSL_CTX *load(const rl_endpoint *endpoint, char *problem)
 		setting_failed(problem, "OpenSSL", NULL);
 		return NULL;
 	}
-	SSL_CTX_set_min_proto_version(settings, TLS1_2_VERSION);
+	/* The context starts with the minimum of openssl.cnf, which may be higher. */
+	if (SSL_CTX_get_min_proto_version(settings) < TLS1_2_VERSION) {
+		SSL_CTX_set_min_proto_version(settings, TLS1_2_VERSION);
+	}
 	SSL_CTX_set_options(settings, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
 	SSL_CTX_set_mode(settings, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	SSL_CTX_set_session_cache_mode(settings, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
