@@ -152,8 +152,12 @@ See CHANGELOG.md.
   <file name="src/core/net/connection.c" role="src"/>
   <file name="src/core/net/connection_io.c" role="src"/>
   <file name="src/core/net/dsn.c" role="src"/>
+  <file name="src/core/net/dsn_login.c" role="src"/>
+  <file name="src/core/net/dsn_names.c" role="src"/>
   <file name="src/core/net/dsn_options.c" role="src"/>
   <file name="src/core/net/dsn_parts.c" role="src"/>
+  <file name="src/core/net/dsn_query.c" role="src"/>
+  <file name="src/core/net/dsn_trim.c" role="src"/>
   <file name="src/core/net/endpoint.c" role="src"/>
   <file name="src/core/net/pool.c" role="src"/>
   <file name="src/core/net/redirection.c" role="src"/>

@@ -1,5 +1,6 @@
 #include "servers.h"
 
+#include "php_ini.h"
 #include "zend_smart_str.h"
 
 /* One DSN of a list that is separated by commas; *rest moves behind it. */
@@ -23,15 +24,37 @@ static rl_slice next_dsn(rl_slice *rest)
 	return dsn;
 }
 
+static bool has_scheme(rl_slice dsn)
+{
+	return dsn.length > 0 && zend_memnstr(dsn.data, "://", 3, dsn.data + dsn.length) != NULL;
+}
+
+/* Without schemes, the items may be pieces of a password, or cluster nodes rather than a quorum. */
+static bool has_stray_comma(rl_slice rest)
+{
+	if (memchr(rest.data, ',', rest.length) == NULL) {
+		return false;
+	}
+	while (rest.data != NULL) {
+		rl_slice dsn = next_dsn(&rest);
+
+		if (dsn.length > 0 && !has_scheme(dsn)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 zend_string *php_redislock_mask_servers(zend_string *servers)
 {
-	rl_slice rest = rl_slice_make(ZSTR_VAL(servers), ZSTR_LEN(servers));
+	rl_slice rest = rl_dsn_unquote(rl_slice_make(ZSTR_VAL(servers), ZSTR_LEN(servers)));
+	const bool hidden = has_stray_comma(rest);
 	smart_str masked = {0};
 
 	while (rest.data != NULL) {
 		rl_slice dsn = next_dsn(&rest);
 		rl_error error;
-		rl_endpoint *endpoint = rl_endpoint_parse(dsn.data, dsn.length, &error);
+		rl_endpoint *endpoint = hidden ? NULL : rl_endpoint_parse(dsn.data, dsn.length, &error);
 
 		smart_str_append_printf(&masked, "%s%s", masked.s != NULL ? "," : "",
 			endpoint != NULL ? endpoint->display : "(not a valid DSN)");
@@ -64,27 +87,20 @@ static bool add_endpoint(php_redislock_servers *list, rl_slice dsn, rl_error *er
 	return true;
 }
 
-static bool has_scheme(rl_slice dsn)
-{
-	return dsn.length > 0 && zend_memnstr(dsn.data, "://", 3, dsn.data + dsn.length) != NULL;
-}
-
 static bool add_endpoints(php_redislock_servers *list, zend_string *servers, rl_error *error)
 {
-	rl_slice rest = rl_slice_make(ZSTR_VAL(servers), ZSTR_LEN(servers));
+	rl_slice rest = rl_dsn_unquote(rl_slice_make(ZSTR_VAL(servers), ZSTR_LEN(servers)));
 
+	if (has_stray_comma(rest)) {
+		rl_error_set(error, RL_INVALID, "DSN: a ',' is between two DSNs of a quorum, each with its redis://; inside of one "
+			"write %%2C for it, and give the option seed once for each host");
+		return false;
+	}
 	while (rest.data != NULL) {
 		rl_slice dsn = next_dsn(&rest);
-		rl_slice behind = rest;
-		rl_slice next = rest.data != NULL ? next_dsn(&behind) : rest;
 
 		if (dsn.length == 0) {
 			rl_error_set(error, RL_INVALID, "DSN: is empty; one is written redis://host:port");
-			return false;
-		}
-		if (next.length > 0 && !has_scheme(next)) {
-			/* Most likely a password, so nothing of it may be in a message. */
-			rl_error_set(error, RL_INVALID, "DSN: a ',' is between two DSNs; inside of one write %%2C for it, and give the option seed once for each host");
 			return false;
 		}
 		if (!add_endpoint(list, dsn, error)) {
@@ -110,6 +126,11 @@ static bool read_dsns(php_redislock_servers *list, zend_string *text, HashTable 
 		}
 		dsn = behind_comma = rl_slice_make(Z_STRVAL_P(item), Z_STRLEN_P(item));
 		next_dsn(&behind_comma);
+		if (zend_hash_num_elements(array) > 1 && !has_scheme(dsn)) {
+			rl_error_set(error, RL_INVALID, "DSN: in a quorum each one must begin with redis://, rediss:// or unix://; "
+				"a cluster is one DSN: redis://a:7000?seed=b:7000");
+			return false;
+		}
 		if (has_scheme(behind_comma)) {
 			rl_error_set(error, RL_INVALID, "DSN: in an array each one is an element of its own, without commas between them");
 			return false;
@@ -152,9 +173,27 @@ static bool check_dsns(const php_redislock_servers *list, rl_error *error)
 	return true;
 }
 
+/* Adds the likely cause if the invalid text is what PHP made of the value in php.ini. */
+static void explain_cut_setting(const zend_string *text, rl_error *error)
+{
+	const zval *configured = cfg_get_entry(ZEND_STRL("redislock.servers"));
+
+	if (text != NULL && configured != NULL && Z_TYPE_P(configured) == IS_STRING
+			&& strcmp(Z_STRVAL_P(configured), ZSTR_VAL(text)) == 0 && strpbrk(ZSTR_VAL(text), "=;") == NULL) {
+		const rl_error cause = *error;
+
+		rl_error_set(error, cause.status, "%s (php.ini cuts an unquoted value at '=' or ';': write "
+			"redislock.servers = \"redis://...\")", cause.message);
+	}
+}
+
 bool php_redislock_read_servers(php_redislock_servers *list, zend_string *text, HashTable *array, bool ask_login,
 	rl_error *error)
 {
 	*list = (php_redislock_servers) {.ask_login = ask_login};
-	return read_dsns(list, text, array, error) && check_dsns(list, error);
+	if (!read_dsns(list, text, array, error)) {
+		explain_cut_setting(text, error);
+		return false;
+	}
+	return check_dsns(list, error);
 }

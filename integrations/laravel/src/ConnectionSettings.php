@@ -175,8 +175,8 @@ final class ConnectionSettings
 		$scheme = strtolower(preg_match('~^(\w+)://~', $host, $match) ? $match[1] : (string) ($node['driver'] ?? $node['scheme'] ?? ''));
 		return match (true) {
 			$scheme === 'unix', str_starts_with($host, '/') => 'unix',
-			in_array($scheme, ['', 'tcp', 'redis'], true) => 'redis',
-			in_array($scheme, ['tls', 'ssl', 'rediss'], true) => 'rediss',
+			in_array($scheme, ['', 'tcp', 'redis', 'valkey'], true) => 'redis',
+			in_array($scheme, ['tls', 'ssl', 'rediss', 'valkeys'], true) => 'rediss',
 			default => throw $this->problem("has the scheme \"$scheme\", which redislock does not know (there are tcp, tls and unix)"),
 		};
 	}
@@ -192,7 +192,8 @@ final class ConnectionSettings
 		$options = [];
 		foreach ($given as $option => $value) {
 			// Both are what they are here anyway.
-			if ($option === 'verify_peer_name' && ($value || !($given['verify_peer'] ?? true)) || $option === 'allow_self_signed' && !$value) {
+			$unverified = !($given['verify_peer'] ?? true);
+			if ($option === 'verify_peer_name' && ($value || $unverified) || $option === 'allow_self_signed' && (!$value || $unverified)) {
 				continue;
 			}
 			$name = self::TLS_OPTIONS[$option]

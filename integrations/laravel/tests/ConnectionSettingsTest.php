@@ -10,6 +10,7 @@ use RedisLock;
 use RedisLock\Client;
 use RedisLock\FailureException;
 use RedisLock\Laravel\ConnectionSettings;
+use RedisLock\Laravel\LockConnection;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
 
 /** config/database.php, as it is found in applications. */
@@ -37,6 +38,7 @@ final class ConnectionSettingsTest extends ApplicationTestCase
 			'TLS of phpredis' => [['scheme' => 'tls', 'host' => 'h', 'context' => ['stream' => $stream]], $tls],
 			'TLS of predis' => [['scheme' => 'tls', 'host' => 'h', 'ssl' => $stream], $tls],
 			'TLS without a check' => [['scheme' => 'tls', 'host' => 'h', 'ssl' => ['verify_peer' => false, 'verify_peer_name' => false]], 'rediss://h:6379/0?verify_peer=0'],
+			'TLS, self-signed without a check' => [['scheme' => 'tls', 'host' => 'h', 'ssl' => ['verify_peer' => false, 'allow_self_signed' => true]], 'rediss://h:6379/0?verify_peer=0'],
 			'socket of phpredis' => [['host' => '/run/my redis.sock', 'port' => 0, 'database' => 2], 'unix:///run/my%20redis.sock?db=2'],
 			'socket of phpredis with a scheme' => [['host' => 'unix:///run/r.sock', 'port' => -1, 'password' => 's'], 'unix://:s@/run/r.sock?db=0'],
 			'socket of predis' => [['scheme' => 'unix', 'path' => '/run/r.sock'], 'unix:///run/r.sock?db=0'],
@@ -47,6 +49,21 @@ final class ConnectionSettingsTest extends ApplicationTestCase
 	public function testTheDsnOfAConnection(mixed $connection, string $dsn): void
 	{
 		$this->checkDsn(['default' => $connection], $dsn);
+	}
+
+	public function testTheTableOfAddresses(): void
+	{
+		require_once __DIR__ . '/../../../tests/php/include/addresses.inc';
+		check_addresses(fn ($dsn) => (new LockConnection(app(), 'default', $dsn))->client(''), $this->assertSame(...));
+
+		// A connection's `url` means what Laravel makes of it, so only the spellings that Laravel knows apply.
+		$known = '~^\w+://(app:s3cret@|:@)?[\d.:]+(/2)?([?&](database|username|password)=\w+)*$~D';
+		$table = accepted_addresses();
+		$this->assertNotEmpty($urls = preg_grep($known, array_keys($table)));
+		foreach ($urls as $url) {
+			$client = new Client(ConnectionSettings::of(['default' => ['url' => $url]], 'default')->dsn());
+			$this->assertSame($table[$url], parsed_address($client, $table[$url]), $url);
+		}
 	}
 
 	/** @param array<string, mixed> $redis */

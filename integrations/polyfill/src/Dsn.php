@@ -10,7 +10,9 @@ namespace RedisLock\Polyfill;
  */
 final class Dsn
 {
-	private const OPTIONS = ['db', 'connect_timeout', 'timeout'];
+	private const SCHEMES = ['valkey' => 'redis', 'tcp' => 'redis', 'valkeys' => 'rediss', 'tls' => 'rediss', 'ssl' => 'rediss'];
+	/** Includes the no-break space, the zero-width space and the byte order mark. */
+	private const BLANKS = '(?:[ \t\r\n]|\xc2\xa0|\xe2\x80\x8b|\xef\xbb\xbf)++';
 	private const TLS_OPTIONS = ['cafile' => 'cafile', 'capath' => 'capath', 'cert' => 'local_cert', 'key' => 'local_pk', 'peer_name' => 'peer_name'];
 
 	/** Tells connections apart. */
@@ -30,61 +32,95 @@ final class Dsn
 	/** @param bool $asksLogin a function returns the password */
 	public function __construct(#[\SensitiveParameter] string $dsn, bool $asksLogin = false)
 	{
-		$matches = preg_match('~^(redis|rediss|unix)://(?:([^/?#]*)@)?([^/?#]*)(/[^?#@]*)?(?:\?([^#@]*))?$~D', $dsn, $parts);
 		// Nothing of what was given may be in a message: it may be a part of a password.
-		$matches === 1 || throw new \ValueError('DSN: must be written redis://user:password@host:port/db, with rediss:// for TLS, '
-			. 'or unix:///path; in a password write %2F for "/", %3F for "?", %23 for "#"');
-		preg_match('~%(?![0-9a-f]{2})~i', $dsn) === 0 || throw new \ValueError('DSN: a "%" must be followed by two hexadecimal digits; write %25 for "%"');
-		[, $this->scheme, $login, $address, $path, $query] = $parts + [4 => '', 5 => ''];
-		$this->options = $this->readOptions($query);
-		[$user, $password] = explode(':', $login, 2) + [1 => null];
-		if ($asksLogin) {
-			$user !== '' && $password === null || throw new \ValueError('DSN: with a login it names the user and no password: redis://user@host');
-		} else {
-			$login === '' || ($password ?? '') !== '' || throw new \ValueError('DSN: what is before the "@" is written user:password or :password');
-		}
-		$this->user = $user === '' ? null : rawurldecode($user);
-		$this->password = $password === null ? null : new \SensitiveParameterValue(rawurldecode($password));
-		if ($this->scheme === 'unix') {
-			$address === '' && strlen($path) > 1 || throw new \ValueError('DSN: the path of a socket begins with "/": unix:///run/redis.sock');
-			[$this->host, $this->port, $database] = [rawurldecode($path), 0, ''];
-		} else {
-			preg_match('~^(?:\[([^]]*:[^]]*)]|([^][:,\x00-\x20]{1,255}))(?::(\d{1,5}))?$~D', $address, $found, PREG_UNMATCHED_AS_NULL) === 1
-				&& (int) ($found[3] ?? 1) >= 1 && (int) ($found[3] ?? 1) <= 65535
-				|| throw new \ValueError('DSN: the server must be written host, host:port or [IPv6 address]:port');
-			[$this->host, $this->port, $database] = [rawurldecode($found[1] ?? $found[2]), (int) ($found[3] ?? 6379), substr($path, 1)];
-		}
-		$database === '' || !isset($this->options['db']) || throw new \ValueError('DSN: the database is given twice');
+		[$scheme, $login, $address, $path, $query] = self::split(self::trim($dsn));
+		$options = DsnOptions::parse($query, $scheme === 'rediss');
+		[$this->host, $this->port, $database] = self::locate($scheme, $address, $path, $options['host'] ?? null);
 		!str_contains($this->host, "\0") || throw new \ValueError('DSN: the server must not contain a NUL byte');
-		$database = $database === '' ? $this->options['db'] ?? '0' : $database;
-		preg_match('~^\d{1,9}$~D', $database) === 1 || throw new \ValueError('DSN: the database must be a whole number of 0 or more');
-		$this->database = (int) $database;
+		$this->scheme = $this->port === 0 ? 'unix' : $scheme;
+		$this->database = (int) ($database === '' ? $options['db'] ?? 0 : DsnOptions::database($database, $options['db'] ?? null));
+		[$this->user, $password] = self::readLogin($login, $options, $asksLogin);
+		$this->password = $password === null ? null : new \SensitiveParameterValue($password);
+		$this->options = array_diff_key($options, array_flip(['password', 'auth', 'auth[]']));
 		$this->identity = hash('sha256', $dsn);
 		$host = str_contains($this->host, ':') ? "[$this->host]" : $this->host;
 		$this->display = "$this->scheme://" . ($this->port === 0 ? "$this->host?db=" : "$host:$this->port/") . $this->database;
 	}
 
-	/** @return array<string, string> */
-	private function readOptions(string $query): array
+	/** Removes what editors, env files and templates leave around a value. */
+	private static function trim(string $text): string
 	{
-		$options = [];
-		$allowed = [...self::OPTIONS, ...($this->scheme === 'rediss' ? [...array_keys(self::TLS_OPTIONS), 'verify_peer'] : [])];
-		foreach ($query === '' ? [] : explode('&', $query) as $option) {
-			[$name, $value] = explode('=', $option, 2) + [1 => ''];
-			in_array($name, ['seed', 'sentinel', 'sentinel_user', 'sentinel_password', 'replicas'], true) && throw new \ValueError(
-				"DSN: the option $name needs the extension redislock: redislock/polyfill knows one server",
-			);
-			in_array($name, $allowed, true) || throw new \ValueError(
-				'DSN: unknown option "' . substr($name, 0, 32) . '"; allowed are ' . implode(', ', $allowed),
-			);
-			$value !== '' || throw new \ValueError("DSN: the option $name is empty; it is written $name=value");
-			!isset($options[$name]) || throw new \ValueError("DSN: the option $name is given twice");
-			$options[$name] = rawurldecode($value);
-			// 0 would be no limit at all.
-			!str_ends_with($name, 'timeout') || preg_match('~^\d+(\.\d+)?$~D', $options[$name]) === 1 && $options[$name] >= 0.001 && $options[$name] <= 3600
-				|| throw new \ValueError("DSN: the option $name must be a number of seconds from 0.001 to 3600");
+		$blanks = '~^' . self::BLANKS . '|' . self::BLANKS . '(*SKIP)$~D';
+		$dsn = (string) preg_replace([$blanks, '~^(?|"([^"]*)"|\'([^\']*)\')$~D', $blanks], ['', '$1', ''], $text);
+		// Since 1.0.0, a blank at the end of a file name is part of it.
+		$endsInFile = preg_match('~(^unix://[^?\r\n]*|[?&](cafile|capath|cert|key)=[^&\r\n]*)$~D', $text) === 1;
+		return $endsInFile && str_starts_with($text, $dsn) ? $text : $dsn;
+	}
+
+	/** @return list<string> scheme, login, host with port, path and query */
+	private static function split(#[\SensitiveParameter] string $dsn): array
+	{
+		!str_contains($dsn, '#') || throw new \ValueError('DSN: a "#" must be written %23; a comment needs a line of its own');
+		preg_match('~%(?![0-9a-f]{2})~i', $dsn) === 0 || throw new \ValueError('DSN: a "%" must be followed by two hexadecimal digits; write %25 for "%"');
+		// A single word is no host: it may be a connection's name, "null" or a misplaced password.
+		$bareHost = '~^(?!\.)(?:[\w.-]+:\d+|[\w-]+\.[\w.-]*|localhost|\[[^/?@]*)(?![^/?])~i';
+		$dsn = (string) preg_replace([$bareHost, '~^/(?!/)~'], ['redis://$0', 'unix:///'], $dsn);
+		// The "//" is optional only where no host follows.
+		$form = '~^(rediss?|valkeys?|tcp|tls|ssl|unix):(?://|(?=(?:[^/?]*@)?(?![^/?])))(?:([^/?]*)@)?([^/?]*)([^?]*)\??(.*)$~Dis';
+		preg_match($form, $dsn, $parts) === 1
+			|| throw new \ValueError('DSN: must begin with redis://, rediss:// (TLS) or unix:// (a socket), or be host:port');
+		$scheme = strtolower($parts[1]);
+		$scheme === 'unix' || !str_contains($parts[4], '@') || throw new \ValueError('DSN: in a password write %2F for "/", in a path %40 for "@"');
+		return [self::SCHEMES[$scheme] ?? $scheme, ...array_slice($parts, 2)];
+	}
+
+	/**
+	 * @param string|null $listed the content of Symfony's host[...]
+	 * @return array{string, int, string} host or socket path, port (0: a socket), and the database of the path
+	 */
+	private static function locate(string $scheme, #[\SensitiveParameter] string $address, #[\SensitiveParameter] string $path, ?string $listed): array
+	{
+		$namesSocket = $address === '' && trim($path, '/0..9') !== '';
+		if ($listed !== null) {
+			$address === '' && !$namesSocket && $scheme !== 'unix' || throw DsnOptions::needsExtension('host');
+			if ($scheme === 'redis' && preg_match('~^(/.+?):?$~D', $listed, $found) === 1) {
+				return [rawurldecode($found[1]), 0, substr($path, 1)];
+			}
+			$address = (string) preg_replace('~^([^[]*:.*)(:\d+)$~D', '[$1]$2', $listed);
 		}
-		return $options;
+		if ($scheme === 'unix') {
+			$address === '' && strlen($path) > 1 || throw new \ValueError('DSN: the path of a socket begins with "/": unix:///run/redis.sock');
+			return [rawurldecode($path), 0, ''];
+		}
+		if ($scheme === 'redis' && $namesSocket && preg_match('~^(.+?)(?:/(\d*))?$~Ds', $path, $found) === 1) {
+			return [rawurldecode($found[1]), 0, $found[2] ?? ''];
+		}
+		preg_match('~^(?:\[([^]]*:[^]]*)]|([^][:,/\x00-\x20]{1,255}))(?::(\d{1,10}))?$~D', $address, $found, PREG_UNMATCHED_AS_NULL) === 1
+			&& (int) ($found[3] ?? 1) >= 1 && (int) ($found[3] ?? 1) <= 65535
+			|| throw new \ValueError('DSN: the server must be written host, host:port or [IPv6 address]:port');
+		return [rawurldecode($found[1] ?? $found[2]), (int) ($found[3] ?? 6379), substr($path, 1)];
+	}
+
+	/**
+	 * @param array<string, string> $options
+	 * @return array{?string, ?string} user and password
+	 */
+	private static function readLogin(#[\SensitiveParameter] string $login, #[\SensitiveParameter] array $options, bool $asksLogin): array
+	{
+		// A single word is the password, as for redis-cli, unless a callback supplies that.
+		$parts = array_map(rawurldecode(...), explode(':', $asksLogin || str_contains($login, ':') ? $login : ":$login", 2));
+		$auth = isset($options['auth']) ? [$options['auth[]'] ?? '', $options['auth']] : ['', $options['auth[]'] ?? ''];
+		$users = array_diff(array_unique([$parts[0], $options['username'] ?? '', $options['auth[user]'] ?? '', $auth[0]]), ['']);
+		$passwords = array_diff(array_unique([$parts[1] ?? '', $options['password'] ?? '', $auth[1]]), ['']);
+		count($users) < 2 && count($passwords) < 2
+			|| throw new \ValueError('DSN: the user or password is given twice; write only redis://user:password@host');
+		[$user, $password] = [array_pop($users), array_pop($passwords)];
+		if ($asksLogin) {
+			return $parts === [$user] && $password === null ? [$user, null]
+				: throw new \ValueError('DSN: with a login it names the user and no password: redis://user@host');
+		}
+		// A user with "nopass" still has to log in, or the connection would act as the default user.
+		return $password === null && ($user ?? 'default') === 'default' ? [null, null] : [$user, $password ?? ''];
 	}
 
 	public function seconds(string $option, float $default): float

@@ -42,9 +42,16 @@ final class Place
 			$most,
 		) / 1000;
 		$servers = $arguments['servers'] ?? self::setting('servers', 'redis://127.0.0.1:6379');
-		substr_count(implode(',', (array) $servers), '://') < 2
+		// Without a scheme, a comma would make one socket path of several.
+		preg_match('~://.*://|^(?![^,]*://).*,~s', implode(',', (array) $servers)) === 0
 			|| Check::refuse('servers', 'must be one server: several (a quorum) need the extension redislock');
-		$dsn = new Dsn(trim(implode(',', (array) $servers), ' '), $login !== null);
+		try {
+			$dsn = new Dsn(trim(implode(',', (array) $servers), ' '), $login !== null);
+		} catch (\ValueError $error) {
+			throw $servers !== get_cfg_var('redislock.servers') ? $error : new \ValueError(
+				$error->getMessage() . " (php.ini cuts an unquoted value at '=' or ';': write redislock.servers = \"redis://...\")",
+			);
+		}
 		self::$places ??= new \WeakMap();
 		self::$places[$client] = new self(
 			new Server(

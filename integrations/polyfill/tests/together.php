@@ -130,7 +130,7 @@ foreach (['PHPREDIS', 'PREDIS'] as $with) {
 // What the extension refuses, the polyfill refuses, too.
 $wrong = <<<'PHP'
 	$accepted = [];
-	foreach (['redis://localhost?timeout=0', 'redis://localhost?timeout', 'redis://localhost/1?db=2', 'redis://localhost?db=1&db=1', 'redis://localhost/%zz'] as $dsn) {
+	foreach (['redis://localhost?timeout=0', 'redis://localhost?timeout', 'redis://localhost/1?db=2', 'redis://localhost?db=1&db=2', 'redis://localhost/%zz'] as $dsn) {
 		try {
 			new RedisLock\Client($dsn);
 			$accepted[] = $dsn;

@@ -23,6 +23,9 @@ final class Dsn
 		'redislock' => 'redis',
 		'redislock+tls' => 'rediss',
 		'redislock+unix' => 'unix',
+		'redis' => 'redis',
+		'rediss' => 'rediss',
+		'unix' => 'unix',
 		'valkey' => 'redis',
 		'valkeys' => 'rediss',
 	];
@@ -39,16 +42,16 @@ final class Dsn
 	/** True if it is for us, and not for another store of Symfony. */
 	public static function isOurs(string $dsn): bool
 	{
-		return preg_match('~^redislock(\+\w+)?:~', $dsn) === 1;
+		return preg_match('~^redislock(\+\w+)?:~', self::trim($dsn)) === 1;
 	}
 
 	public static function parse(#[\SensitiveParameter] string $dsn): self
 	{
 		$servers = $options = [];
-		foreach (explode(',', $dsn) as $server) {
-			[$address, $query] = explode('?', trim($server), 2) + [1 => ''];
+		foreach (explode(',', self::trim($dsn)) as $server) {
+			[$address, $query] = explode('?', self::trim($server), 2) + [1 => ''];
 			[$scheme, $rest] = explode(':', $address, 2) + [1 => ''];
-			if (str_starts_with($scheme, 'redislock') && !isset(self::SCHEMES[$scheme])) {
+			if (preg_match('~^redislock\+\w+$~D', $scheme) === 1 && !isset(self::SCHEMES[$scheme])) {
 				throw new InvalidArgumentException(sprintf(
 					'There is no lock on "%s://": use redislock://, redislock+tls:// or redislock+unix://.',
 					$scheme,
@@ -63,9 +66,19 @@ final class Dsn
 					$kept[] = $pair;
 				}
 			}
-			$servers[] = RedisDsn::write(self::SCHEMES[$scheme] ?? $scheme, $rest, $kept);
+			// Every other spelling is left to the extension, including the host and port redis:6379.
+			$servers[] = isset(self::SCHEMES[$scheme]) && preg_match('~^\d+(/\d*)?$~D', $rest) === 0
+				? RedisDsn::write(self::SCHEMES[$scheme], $rest, $kept)
+				: $address . ($kept === [] ? '' : '?' . implode('&', $kept));
 		}
 		return new self($servers, $options);
+	}
+
+	/** Removes the same blanks and quotes as the extension, which sees neither our scheme nor our options. */
+	private static function trim(string $text): string
+	{
+		$blanks = '~^((?:[ \t\r\n\x0b\0]|\xc2\xa0|\xe2\x80\x8b|\xef\xbb\xbf)++)|(?1)(*SKIP)$~D';
+		return (string) preg_replace([$blanks, '~^(?|"([^"]*)"|\'([^\']*)\')$~D', $blanks], ['', '$1', ''], $text);
 	}
 
 	public function prefix(): ?string

@@ -8,6 +8,8 @@ use InvalidArgumentException;
 /**
  * Writes one DSN of Redis for the extension. It may have the forms that symfony/cache has for its connections, and that
  * other parts of Symfony take from it: several hosts, sockets, a password without a user, `redis_cluster` and so on.
+ * The extension reads these itself since 1.1.0. This class stays because the package also runs on 1.0.0, and because it
+ * resolves conflicts (two passwords, two databases) that the extension refuses.
  *
  * @internal
  */
@@ -40,9 +42,11 @@ final class RedisDsn
 		parse_str(implode('&', array_diff($pairs, $ours)), $options);
 		$sentinel = $options['sentinel'] ?? $options['redis_sentinel'] ?? $options['sentinel_master'] ?? null;
 		$auth = ($options['auth'] ?? '') === '' ? [] : (array) $options['auth'];
+		$auth = isset($auth['user'], $auth['pass']) ? [$auth['user'], $auth['pass']] : $auth;
 
 		$place = str_starts_with($address, '//') ? substr($address, 2) : $address;
-		$at = strrpos($place, '@');
+		// A socket path may contain "@", and a login that `auth` replaces may contain "/".
+		$at = $scheme === 'unix' && $auth === [] ? strrpos(explode('/', $place)[0], '@') : strrpos($place, $scheme === 'unix' ? '@/' : '@');
 		[$login, $host] = $at === false ? ['', $place] : [substr($place, 0, $at), substr($place, $at + 1)];
 		// For sentinels `auth` is theirs; the servers have the same one if there is no other.
 		if ($auth !== [] && ($login === '' || $sentinel === null)) {
@@ -63,7 +67,7 @@ final class RedisDsn
 		}
 
 		$query = ['db' => $options['dbindex'] ?? null, 'sentinel' => $sentinel];
-		if ($scheme === 'redis' && preg_match('~^(/.+?)(?:/(\d+)?)?$~D', $host, $path) === 1) {
+		if ($scheme === 'redis' && preg_match('~^(?![/\d]+$)(/.+?)(?:/(\d+)?)?$~D', $host, $path) === 1) {
 			[$scheme, $host] = ['unix', $path[1]];
 			$query['db'] = $path[2] ?? $query['db'];
 		}
@@ -96,7 +100,8 @@ final class RedisDsn
 		foreach ($given as $name => $value) {
 			$on = filter_var($value, FILTER_VALIDATE_BOOL);
 			// Both are what they are here anyway.
-			if ($name === 'verify_peer_name' && ($on || !filter_var($given['verify_peer'] ?? true, FILTER_VALIDATE_BOOL)) || $name === 'allow_self_signed' && !$on) {
+			$unverified = !filter_var($given['verify_peer'] ?? true, FILTER_VALIDATE_BOOL);
+			if ($name === 'verify_peer_name' && ($on || $unverified) || $name === 'allow_self_signed' && (!$on || $unverified)) {
 				continue;
 			}
 			$options[self::TLS_OPTIONS[$name] ?? throw new InvalidArgumentException(sprintf(

@@ -94,6 +94,20 @@ final class DsnTest extends TestCase
 		Dsn::parse($text);
 	}
 
+	public function testTheTableOfAddresses(): void
+	{
+		require_once __DIR__ . '/../../../tests/php/include/addresses.inc';
+		check_addresses(ClientFactory::create(...), $this->assertSame(...));
+	}
+
+	public function testQuotesAndLineEnds(): void
+	{
+		foreach (["\u{feff}\"redislock://a,redislock://b?prefix=p\"\r\n", "'redislock://a',\n'redislock://b?prefix=p'"] as $text) {
+			$this->assertSame([['redis://a', 'redis://b'], 'p'], [Dsn::parse($text)->servers, Dsn::parse($text)->prefix()]);
+		}
+		$this->assertTrue(Dsn::isOurs(' "redislock://a"'));
+	}
+
 	public function testWhatIsOurs(): void
 	{
 		foreach (['redislock://a', 'redislock+tls://a', 'redislock+unix:///a', 'redislock+nothing://a'] as $dsn) {

@@ -1,80 +1,156 @@
 /* From a DSN to an endpoint. */
 #include "rl_dsn_private.h"
 
-#include "rl_socket.h"
 #include "rl_tls.h"
 
 #include <stdlib.h>
 
-static void refuse_login(rl_error *error)
+#define DIGITS "0123456789"
+#define HOST_CHARACTERS DIGITS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_."
+
+static bool consists_of(rl_slice text, const char *characters)
 {
-	rl_error_set(error, RL_INVALID, "DSN: with a login it names the user and no password: redis://user@host");
+	size_t i = 0;
+
+	while (i < text.length && strchr(characters, text.data[i]) != NULL) {
+		i++;
+	}
+	return i > 0 && i == text.length;
 }
 
-/* user:password, either part may be empty, but not both. Only the user, if each connection asks for its log-in. */
-static bool parse_user_info(rl_slice info, rl_endpoint *endpoint, rl_error *error)
+/* Compares with a word of lowercase letters, whatever the case and the locale. */
+static bool is_word(rl_slice text, const char *word)
 {
-	const char *colon = memchr(info.data, ':', info.length);
-	size_t user_length = colon == NULL ? info.length : (size_t) (colon - info.data);
+	bool equal = text.length == strlen(word);
 
-	if (endpoint->asks_login && colon == NULL && info.length > 0) {
-		return rl_dsn_decode(info, &endpoint->user, NULL, "user", error);
+	for (size_t i = 0; equal && i < text.length; i++) {
+		equal = (text.data[i] | 0x20) == word[i];
 	}
-	if (endpoint->asks_login) {
-		refuse_login(error);
-		return false;
-	}
-	if (colon == NULL || user_length + 1 == info.length) {
-		rl_error_set(error, RL_INVALID, "DSN: what is before the '@' is written user:password or :password");
-		return false;
-	}
-	if (user_length > 0 && !rl_dsn_decode(rl_slice_make(info.data, user_length), &endpoint->user, NULL, "user", error)) {
-		return false;
-	}
-	return rl_dsn_decode(rl_slice_make(colon + 1, info.length - user_length - 1), &endpoint->password,
-		&endpoint->password_length, "password", error);
+	return equal;
 }
 
-static bool parse_socket_path(rl_slice path, rl_endpoint *endpoint, rl_error *error)
+/* The length of the text up to and including its last c; 0 if there is none. */
+static size_t through_last(rl_slice text, char c)
 {
-	if (!rl_dsn_decode(path, &endpoint->host, NULL, "path", error)) {
-		return false;
+	while (text.length > 0 && text.data[text.length - 1] != c) {
+		text.length--;
 	}
-	if (endpoint->host[0] != '/' || endpoint->host[1] == '\0') {
-		rl_error_set(error, RL_INVALID, "DSN: the path of a socket begins with '/': unix:///run/redis/redis.sock");
-		return false;
-	}
-	if (strlen(endpoint->host) > rl_socket_path_max()) {
-		rl_error_set(error, RL_INVALID, "DSN: the path of a socket can have at most %zu bytes",
-			rl_socket_path_max());
-		return false;
-	}
-	return true;
+	return text.length;
 }
 
-static bool parse_scheme(rl_slice *rest, rl_endpoint *endpoint, rl_error *error)
+/* host:port, or an unmistakable host. A single word may be a connection's name, "null" or a misplaced password. */
+static bool is_bare_host(rl_slice address)
+{
+	rl_slice port = rl_dsn_split(&address, '/');
+	bool bracketed = rl_slice_begins_with(port, "[") && !rl_dsn_has(port, '@');
+	rl_slice host = rl_dsn_split(&port, ':');
+
+	if (!consists_of(host, HOST_CHARACTERS) || host.data[0] == '.') {
+		return bracketed;
+	}
+	return port.data != NULL ? consists_of(port, DIGITS) : rl_dsn_has(host, '.') || is_word(host, "localhost");
+}
+
+/* Takes the scheme, if there is one, off the text before the '?'. */
+static bool parse_scheme(rl_slice *address, rl_endpoint *endpoint, rl_error *error)
 {
 	static const struct {
-		const char *scheme;
+		const char *name;
 		rl_endpoint_kind kind;
 	} schemes[] = {
-		{"redis://", RL_ENDPOINT_TCP},
-		{"rediss://", RL_ENDPOINT_TLS},
-		{"unix://", RL_ENDPOINT_UNIX},
+		{"redis", RL_ENDPOINT_TCP}, {"valkey", RL_ENDPOINT_TCP}, {"tcp", RL_ENDPOINT_TCP}, {"unix", RL_ENDPOINT_UNIX},
+		{"rediss", RL_ENDPOINT_TLS}, {"valkeys", RL_ENDPOINT_TLS}, {"tls", RL_ENDPOINT_TLS}, {"ssl", RL_ENDPOINT_TLS},
 	};
+	rl_slice rest = *address;
+	rl_slice scheme = rl_dsn_split(&rest, ':');
+	rl_slice path = rest;
+	rl_slice authority = rl_dsn_split(&path, '/');
+	/* The "//" is optional only where no host follows, because redis:6379 is a host and a port. */
+	bool has_scheme = rest.data != NULL && through_last(authority, '@') == authority.length;
 
-	for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++) {
-		size_t length = strlen(schemes[i].scheme);
-
-		if (rest->length >= length && memcmp(rest->data, schemes[i].scheme, length) == 0) {
+	for (size_t i = 0; has_scheme && i < sizeof(schemes) / sizeof(schemes[0]); i++) {
+		if (is_word(scheme, schemes[i].name)) {
 			endpoint->kind = schemes[i].kind;
-			rest->data += length;
-			rest->length -= length;
+			*address = rl_dsn_skip(rest, rl_slice_begins_with(rest, "//") ? 2 : 0);
 			return true;
 		}
 	}
-	rl_error_set(error, RL_INVALID, "DSN: must begin with redis://, rediss:// (TLS) or unix:// (a socket)");
-	return false;
+	if (rl_slice_begins_with(*address, "/") && !rl_slice_begins_with(*address, "//")) {
+		endpoint->kind = RL_ENDPOINT_UNIX;
+		return true;
+	}
+	return is_bare_host(*address)
+		|| rl_dsn_refuse(error, "must begin with redis://, rediss:// (TLS) or unix:// (a socket), or be host:port");
+}
+
+/* Whether the path after an empty host is Symfony's redis:///path/to/socket, rather than a database. */
+static bool names_socket(rl_slice path)
+{
+	return path.length > 0 && !consists_of(path, DIGITS "/");
+}
+
+static bool parse_location(rl_slice host, rl_slice path, rl_endpoint *endpoint, rl_error *error)
+{
+	rl_slice database = rl_dsn_skip(path, path.length > 0);
+
+	if (endpoint->kind == RL_ENDPOINT_UNIX && endpoint->host == NULL) {
+		return host.length == 0 ? rl_dsn_socket(path, endpoint, error) : rl_dsn_refuse(error,
+			"the path of a socket begins with '/': unix:///run/redis/redis.sock; in a password write %2F for '/'");
+	}
+	if (host.length == 0 && endpoint->kind == RL_ENDPOINT_TCP && names_socket(path)) {
+		database = rl_dsn_skip(path, through_last(path, '/'));
+		if (database.length == 0 || consists_of(database, DIGITS)) {
+			path.length -= database.length + 1;
+		} else {
+			database.length = 0;
+		}
+		if (!rl_dsn_socket(path, endpoint, error)) {
+			return false;
+		}
+	} else if (endpoint->host == NULL && !rl_dsn_host(host, endpoint, error)) {
+		return false;
+	}
+	return database.length == 0 || rl_dsn_database(database, endpoint, error);
+}
+
+/* address is [login@][host][/path], options the text after the '?'. */
+static bool parse_parts(rl_slice address, rl_slice options, rl_endpoint *endpoint, rl_error *error)
+{
+	rl_slice rest = address;
+	rl_slice authority = rl_dsn_split(&rest, '/');
+	rl_slice path = rl_dsn_skip(address, authority.length);
+	/* The last '@': a password with an '@' that was not encoded still means what its owner meant. */
+	size_t at = through_last(authority, '@');
+	rl_slice host = rl_dsn_skip(authority, at);
+	rl_dsn_query query = {.has_host = host.length > 0 || endpoint->kind == RL_ENDPOINT_UNIX || names_socket(path)};
+	bool fine;
+
+	if (endpoint->kind != RL_ENDPOINT_UNIX && rl_dsn_has(path, '@')) {
+		return rl_dsn_refuse(error, "an '@' behind a '/': in a password write %2F for '/', in a path %40 for '@'");
+	}
+	fine = rl_dsn_read_query(options, &query, endpoint, error) && parse_location(host, path, endpoint, error)
+		&& rl_dsn_options(&query, endpoint, error)
+		&& rl_dsn_login(rl_slice_make(authority.data, at == 0 ? 0 : at - 1), &query, endpoint, error);
+	rl_dsn_free_query(&query);
+	return fine;
+}
+
+/* What only makes sense together. */
+static bool check_together(const rl_endpoint *endpoint, rl_error *error)
+{
+	const char *problem = NULL;
+
+	if ((endpoint->cert == NULL) != (endpoint->key == NULL)) {
+		problem = "cert and key belong together";
+	} else if (endpoint->sentinel == NULL && (endpoint->sentinel_user != NULL || endpoint->sentinel_password != NULL)) {
+		problem = "sentinel_user and sentinel_password need sentinel, the name of the master";
+	} else if (endpoint->sentinel_user != NULL && endpoint->sentinel_password == NULL) {
+		problem = "sentinel_user needs sentinel_password";
+	}
+	if (problem != NULL) {
+		rl_error_set(error, RL_INVALID, "DSN: the options %s", problem);
+	}
+	return problem == NULL;
 }
 
 static void set_defaults(rl_endpoint *endpoint)
@@ -89,78 +165,20 @@ static void set_defaults(rl_endpoint *endpoint)
 	endpoint->replicas = endpoint->replicas < 0 ? 0 : endpoint->replicas;
 }
 
-static bool parse_all(rl_slice rest, rl_endpoint *endpoint, rl_error *error)
+static bool parse_all(rl_slice dsn, rl_endpoint *endpoint, rl_error *error)
 {
-	rl_slice authority, path = {NULL, 0}, query = {NULL, 0};
-	const char *at;
+	rl_slice options = dsn;
+	rl_slice address = rl_dsn_split(&options, '?');
 
-	if (memchr(rest.data, '\0', rest.length) != NULL) {
-		rl_error_set(error, RL_INVALID, "DSN: must not contain a NUL byte");
-		return false;
+	if (rl_dsn_has(dsn, '\0')) {
+		return rl_dsn_refuse(error, "must not contain a NUL byte; save a file as UTF-8, not UTF-16");
 	}
-	if (!parse_scheme(&rest, endpoint, error)) {
-		return false;
+	if (rl_dsn_has(dsn, '#')) {
+		return rl_dsn_refuse(error, "a '#' must be written %23; a comment needs a line of its own");
 	}
-	if (memchr(rest.data, '#', rest.length) != NULL) {
-		rl_error_set(error, RL_INVALID, "DSN: a '#' must be written %%23");
-		return false;
-	}
-	at = memchr(rest.data, '?', rest.length);
-	if (at != NULL) {
-		query = rl_slice_make(at + 1, (size_t) (rest.data + rest.length - at - 1));
-		rest.length = (size_t) (at - rest.data);
-	}
-	if (query.data != NULL && memchr(query.data, '@', query.length) != NULL) {
-		/* Most likely the end of a password, so nothing of it may be in a message. */
-		rl_error_set(error, RL_INVALID, "DSN: an '@' behind a '?': in a password write %%3F for '?', in an option %%40 "
-			"for '@'");
-		return false;
-	}
-	authority = rest;
-	at = memchr(rest.data, '/', rest.length);
-	if (at != NULL) {
-		authority.length = (size_t) (at - rest.data);
-		path = rl_slice_make(at, rest.length - authority.length);
-	}
-	if (endpoint->kind != RL_ENDPOINT_UNIX && path.data != NULL && memchr(path.data, '@', path.length) != NULL) {
-		rl_error_set(error, RL_INVALID, "DSN: an '@' behind a '/': in a password write %%2F for '/'");
-		return false;
-	}
-	/* The last '@': a password with an '@' that was not encoded still means what its owner meant. */
-	for (size_t i = authority.length; i > 0; i--) {
-		if (authority.data[i - 1] == '@') {
-			if (!parse_user_info(rl_slice_make(authority.data, i - 1), endpoint, error)) {
-				return false;
-			}
-			authority.data += i;
-			authority.length -= i;
-			break;
-		}
-	}
-	if (endpoint->asks_login && endpoint->user == NULL) {
-		refuse_login(error);
-		return false;
-	}
-	if (endpoint->kind == RL_ENDPOINT_UNIX) {
-		if (authority.length > 0) {
-			rl_error_set(error, RL_INVALID, "DSN: the path of a socket begins with '/': unix:///run/redis/redis.sock; "
-				"in a password write %%2F for '/'");
-			return false;
-		}
-		if (!parse_socket_path(path, endpoint, error)) {
-			return false;
-		}
-	} else {
-		if (!rl_dsn_host(authority, endpoint, error)) {
-			return false;
-		}
-		if (path.length > 1
-				&& !rl_dsn_database(rl_slice_make(path.data + 1, path.length - 1), endpoint, error)) {
-			return false;
-		}
-	}
-	if (!rl_dsn_options(query, endpoint, error)) {
-		return false;
+	if (!parse_scheme(&address, endpoint, error) || !parse_parts(address, options, endpoint, error)
+			|| !check_together(endpoint, error)) {
+		return rl_dsn_has(dsn, '\n') ? rl_dsn_refuse(error, "has a line break inside; write it on one line") : false;
 	}
 	if (endpoint->kind == RL_ENDPOINT_TLS && !rl_tls_available()) {
 		rl_error_set(error, RL_INVALID, "DSN: rediss:// needs TLS, and redislock has none: %s", rl_tls_library());
@@ -187,7 +205,7 @@ static rl_endpoint *parse(const char *dsn, size_t length, bool asks_login, rl_er
 	endpoint->connect_timeout_us = endpoint->timeout_us = -1;
 	endpoint->verify_peer = true;
 	endpoint->asks_login = asks_login;
-	if (!parse_all(rl_slice_make(dsn, length), endpoint, error)) {
+	if (!parse_all(rl_dsn_trim(rl_slice_make(dsn, length)), endpoint, error)) {
 		rl_endpoint_release(endpoint);
 		return NULL;
 	}

@@ -1,7 +1,5 @@
-/* The options of a DSN: what is behind its '?'. */
+/* Checks the options of a DSN and applies them to its endpoint. */
 #include "rl_dsn_private.h"
-
-#include <stdlib.h>
 
 /* Seconds with at most six decimals, by hand: strtod follows the locale. */
 static bool parse_seconds(const char *text, int64_t *microseconds)
@@ -30,188 +28,87 @@ static bool parse_seconds(const char *text, int64_t *microseconds)
 	return *at == '\0' && *microseconds >= 1000 && *microseconds <= (int64_t) (RL_ENDPOINT_MAX_TIMEOUT * 1000000);
 }
 
-static bool set_timeout(const char *name, const char *value, int64_t *to, rl_error *error)
+static bool set_timeout(const rl_dsn_query *query, rl_dsn_option option, int64_t *to, rl_error *error)
 {
-	if (*to >= 0) {
-		rl_error_set(error, RL_INVALID, "DSN: the option %s is given twice", name);
-		return false;
+	const char *value = query->values[option];
+
+	/* 0 and -1 mean "no limit" to other clients. A lock always has a limit, so the setting applies. */
+	if (value == NULL || (option == RL_DSN_READ_TIMEOUT && (value[strspn(value, "0.")] == '\0' || strcmp(value, "-1") == 0))) {
+		return true;
 	}
-	if (!parse_seconds(value, to)) {
-		rl_error_set(error, RL_INVALID, "DSN: the option %s must be a number of seconds from 0.001 to 3600", name);
-		return false;
-	}
-	return true;
+	return parse_seconds(value, to) || rl_dsn_refuse_option(error, option, "must be a number of seconds from 0.001 to 3600");
 }
 
-/* Takes over value. */
-static bool set_text(const char *name, char **value, char **to, rl_error *error)
+static bool set_text(rl_dsn_query *query, rl_dsn_option option, char **to, rl_error *error)
 {
-	if (*to != NULL) {
-		rl_error_set(error, RL_INVALID, "DSN: the option %s is given twice", name);
-		return false;
-	}
-	if ((*value)[0] == '\0') {
-		rl_error_set(error, RL_INVALID, "DSN: the option %s is empty", name);
-		return false;
-	}
-	*to = *value;
-	*value = NULL;
-	return true;
+	*to = query->values[option];
+	query->values[option] = NULL;
+	return *to == NULL || **to != '\0' || rl_dsn_refuse_option(error, option, "is empty");
 }
 
-/* Another node of the cluster, or another sentinel. The rest of the endpoint comes from the one that is parsed. */
-static bool add_seed(rl_endpoint *endpoint, const char *value, rl_error *error)
+static bool set_flag(const rl_dsn_query *query, rl_dsn_option option, bool *to, rl_error *error)
 {
-	rl_endpoint **seeds = realloc(endpoint->seeds, (size_t) (endpoint->seed_count + 1) * sizeof(*seeds));
-	rl_endpoint *seed = calloc(1, sizeof(*seed));
+	const char *value = query->values[option];
 
-	if (seeds != NULL) {
-		endpoint->seeds = seeds;
+	if (value == NULL) {
+		return true;
 	}
-	if (seeds == NULL || seed == NULL) {
-		free(seed);
-		rl_error_set(error, RL_SYSTEM, "out of memory");
-		return false;
-	}
-	seed->references = 1;
-	seeds[endpoint->seed_count++] = seed;
-	if (strchr(value, ',') != NULL || strstr(value, "://") != NULL) {
-		rl_error_set(error, RL_INVALID, "DSN: the option seed is one host, or host:port; for each further one it is given again");
-		return false;
-	}
-	return rl_dsn_host(rl_slice_text(value), seed, error);
+	*to = strcmp(value, "1") == 0 || strcmp(value, "true") == 0;
+	return *to || strcmp(value, "0") == 0 || strcmp(value, "false") == 0
+		|| rl_dsn_refuse_option(error, option, "must be 0 or 1");
 }
 
-static bool set_replicas(rl_endpoint *endpoint, const char *value, rl_error *error)
+static bool set_tls(rl_dsn_query *query, rl_endpoint *endpoint, rl_error *error)
 {
-	if (endpoint->replicas >= 0) {
-		rl_error_set(error, RL_INVALID, "DSN: the option replicas is given twice");
-		return false;
-	}
-	if (!rl_dsn_integer(rl_slice_text(value), 0, 100, &endpoint->replicas)) {
-		rl_error_set(error, RL_INVALID, "DSN: the option replicas must be a whole number from 0 to 100");
-		return false;
-	}
-	return true;
-}
+	bool verify_name = true, self_signed = false;
 
-static bool set_verify_peer(rl_endpoint *endpoint, const char *value, bool *given, rl_error *error)
-{
-	bool on = strcmp(value, "1") == 0 || strcmp(value, "true") == 0;
-
-	if (*given) {
-		rl_error_set(error, RL_INVALID, "DSN: the option verify_peer is given twice");
-		return false;
-	}
-	if (!on && strcmp(value, "0") != 0 && strcmp(value, "false") != 0) {
-		rl_error_set(error, RL_INVALID, "DSN: the option verify_peer must be 0 or 1");
-		return false;
-	}
-	*given = true;
-	endpoint->verify_peer = on;
-	return true;
-}
-
-static bool refuse_option(const rl_endpoint *endpoint, rl_slice name, rl_error *error)
-{
-	const char *deployment = ", seed, sentinel, sentinel_user, sentinel_password";
-	const char *tls = ", cafile, capath, cert, key, peer_name, verify_peer";
-
-	rl_error_set(error, RL_INVALID, "DSN: unknown option \"%.*s\"; allowed are db, connect_timeout, timeout, replicas%s%s%s",
-		name.length > 32 ? 32 : (int) name.length, name.data, endpoint->kind == RL_ENDPOINT_UNIX ? "" : deployment,
-		endpoint->kind == RL_ENDPOINT_TLS ? "" : ", and with rediss://", tls + (endpoint->kind == RL_ENDPOINT_TLS ? 0 : 1));
-	return false;
-}
-
-static bool set_option(rl_endpoint *endpoint, rl_slice name, char **value, bool *verify_given, rl_error *error)
-{
-	const struct {
-		const char *name;
-		char **to;
-		bool tls;
-	} texts[] = {
-		{"sentinel", &endpoint->sentinel, false},
-		{"sentinel_user", &endpoint->sentinel_user, false},
-		{"sentinel_password", &endpoint->sentinel_password, false},
-		{"cafile", &endpoint->cafile, true},
-		{"capath", &endpoint->capath, true},
-		{"cert", &endpoint->cert, true},
-		{"key", &endpoint->key, true},
-		{"peer_name", &endpoint->peer_name, true},
-	};
-
-	if (rl_slice_equal(name, rl_slice_text("db"))) {
-		return rl_dsn_database(rl_slice_text(*value), endpoint, error);
-	}
-	if (rl_slice_equal(name, rl_slice_text("connect_timeout"))) {
-		return set_timeout("connect_timeout", *value, &endpoint->connect_timeout_us, error);
-	}
-	if (rl_slice_equal(name, rl_slice_text("timeout"))) {
-		return set_timeout("timeout", *value, &endpoint->timeout_us, error);
-	}
-	if (rl_slice_equal(name, rl_slice_text("replicas"))) {
-		return set_replicas(endpoint, *value, error);
-	}
-	if (endpoint->kind != RL_ENDPOINT_UNIX && rl_slice_equal(name, rl_slice_text("seed"))) {
-		return add_seed(endpoint, *value, error);
-	}
-	if (endpoint->kind == RL_ENDPOINT_TLS && rl_slice_equal(name, rl_slice_text("verify_peer"))) {
-		return set_verify_peer(endpoint, *value, verify_given, error);
-	}
-	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-		if (rl_slice_equal(name, rl_slice_text(texts[i].name)) && endpoint->kind != RL_ENDPOINT_UNIX
-				&& (endpoint->kind == RL_ENDPOINT_TLS || !texts[i].tls)) {
-			return set_text(texts[i].name, value, texts[i].to, error);
+	for (rl_dsn_option option = RL_DSN_CAFILE; option <= RL_DSN_SELF_SIGNED; option++) {
+		if (query->values[option] != NULL && endpoint->kind != RL_ENDPOINT_TLS) {
+			return rl_dsn_refuse_option(error, option, "needs TLS: rediss://host");
 		}
 	}
-	return refuse_option(endpoint, name, error);
+	if (!set_flag(query, RL_DSN_VERIFY_PEER, &endpoint->verify_peer, error)
+			|| !set_flag(query, RL_DSN_VERIFY_NAME, &verify_name, error)
+			|| !set_flag(query, RL_DSN_SELF_SIGNED, &self_signed, error)) {
+		return false;
+	}
+	if (endpoint->verify_peer && (!verify_name || self_signed)) {
+		return rl_dsn_refuse(error, "a certificate is verified fully or not at all: replace verify_peer_name=0 with "
+			"peer_name=NAME, and allow_self_signed=1 with cafile=FILE");
+	}
+	return set_text(query, RL_DSN_CAFILE, &endpoint->cafile, error)
+		&& set_text(query, RL_DSN_CAPATH, &endpoint->capath, error)
+		&& set_text(query, RL_DSN_CERT, &endpoint->cert, error)
+		&& set_text(query, RL_DSN_KEY, &endpoint->key, error)
+		&& set_text(query, RL_DSN_PEER_NAME, &endpoint->peer_name, error);
 }
 
-/* What only makes sense together. */
-static bool check_together(const rl_endpoint *endpoint, rl_error *error)
+static bool set_deployment(rl_dsn_query *query, rl_endpoint *endpoint, rl_error *error)
 {
-	const char *problem = NULL;
+	const char *replicas = query->values[RL_DSN_REPLICAS];
+	bool cluster = false;
 
-	if ((endpoint->cert == NULL) != (endpoint->key == NULL)) {
-		problem = "cert and key belong together";
-	} else if (endpoint->sentinel == NULL && (endpoint->sentinel_user != NULL || endpoint->sentinel_password != NULL)) {
-		problem = "sentinel_user and sentinel_password need sentinel, the name of the master";
-	} else if (endpoint->sentinel_user != NULL && endpoint->sentinel_password == NULL) {
-		problem = "sentinel_user needs sentinel_password";
+	if (!set_flag(query, RL_DSN_CLUSTER, &cluster, error)
+			|| !set_text(query, RL_DSN_SENTINEL, &endpoint->sentinel, error)
+			|| !set_text(query, RL_DSN_SENTINEL_USER, &endpoint->sentinel_user, error)
+			|| !set_text(query, RL_DSN_SENTINEL_PASSWORD, &endpoint->sentinel_password, error)) {
+		return false;
 	}
-	if (problem != NULL) {
-		rl_error_set(error, RL_INVALID, "DSN: the options %s", problem);
+	if (endpoint->kind == RL_ENDPOINT_UNIX && (endpoint->sentinel != NULL || endpoint->seed_count > 0)) {
+		return rl_dsn_refuse(error, "the options seed and sentinel are not for a socket: redis://host:port");
 	}
-	return problem == NULL;
+	/* Symfony would spread the keys over such hosts. */
+	if (query->several_hosts && !cluster && endpoint->sentinel == NULL) {
+		return rl_dsn_refuse(error, "several hosts need redis_cluster=1 or redis_sentinel=NAME; a quorum is several DSNs");
+	}
+	return replicas == NULL || rl_dsn_integer(rl_slice_text(replicas), 0, 100, &endpoint->replicas)
+		|| rl_dsn_refuse_option(error, RL_DSN_REPLICAS, "must be a whole number from 0 to 100");
 }
 
-bool rl_dsn_options(rl_slice query, rl_endpoint *endpoint, rl_error *error)
+bool rl_dsn_options(rl_dsn_query *query, rl_endpoint *endpoint, rl_error *error)
 {
-	bool verify_given = false;
-
-	while (query.length > 0) {
-		const char *end = memchr(query.data, '&', query.length);
-		size_t length = end == NULL ? query.length : (size_t) (end - query.data);
-		const char *equals = memchr(query.data, '=', length);
-		char *value = NULL;
-		size_t name_length;
-		bool fine;
-
-		if (equals == NULL) {
-			rl_error_set(error, RL_INVALID, "DSN: an option is written name=value");
-			return false;
-		}
-		name_length = (size_t) (equals - query.data);
-		if (!rl_dsn_decode(rl_slice_make(equals + 1, length - name_length - 1), &value, NULL, "value of an option", error)) {
-			return false;
-		}
-		fine = set_option(endpoint, rl_slice_make(query.data, name_length), &value, &verify_given, error);
-		free(value);
-		if (!fine) {
-			return false;
-		}
-		query.data += end == NULL ? length : length + 1;
-		query.length -= end == NULL ? length : length + 1;
-	}
-	return check_together(endpoint, error);
+	return set_timeout(query, RL_DSN_CONNECT_TIMEOUT, &endpoint->connect_timeout_us, error)
+		&& set_timeout(query, RL_DSN_READ_TIMEOUT, &endpoint->timeout_us, error)
+		&& set_timeout(query, RL_DSN_TIMEOUT, &endpoint->timeout_us, error)
+		&& set_tls(query, endpoint, error) && set_deployment(query, endpoint, error);
 }

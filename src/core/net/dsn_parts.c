@@ -1,9 +1,25 @@
 /* The parts of a DSN that stand in several places: text, numbers, a host. */
 #include "rl_dsn_private.h"
 
+#include "rl_socket.h"
+
 #include <stdlib.h>
 
 typedef enum part_status { PART_OK, PART_BAD, PART_NO_MEMORY } part_status;
+
+bool rl_dsn_refuse(rl_error *error, const char *problem)
+{
+	rl_error_set(error, RL_INVALID, "DSN: %s", problem);
+	return false;
+}
+
+bool rl_dsn_refuse_option(rl_error *error, rl_dsn_option option, const char *problem)
+{
+	rl_slice name = rl_dsn_option_name(option);
+
+	rl_error_set(error, RL_INVALID, "DSN: the option %.*s %s", (int) name.length, name.data, problem);
+	return false;
+}
 
 static int hex_digit(char c)
 {
@@ -95,12 +111,28 @@ bool rl_dsn_integer(rl_slice text, int minimum, int maximum, int *number)
 
 bool rl_dsn_database(rl_slice text, rl_endpoint *endpoint, rl_error *error)
 {
-	if (endpoint->database >= 0) {
-		rl_error_set(error, RL_INVALID, "DSN: the database is given twice");
+	const int earlier = endpoint->database;
+
+	if (!rl_dsn_integer(text, 0, 2147483647, &endpoint->database)) {
+		return rl_dsn_refuse(error, "the database must be a whole number of 0 or more: redis://host/0");
+	}
+	return earlier < 0 || earlier == endpoint->database
+		|| rl_dsn_refuse(error, "the database is given twice, with different numbers; keep one: redis://host/0");
+}
+
+bool rl_dsn_socket(rl_slice path, rl_endpoint *endpoint, rl_error *error)
+{
+	endpoint->kind = RL_ENDPOINT_UNIX;
+	if (!rl_dsn_decode(path, &endpoint->host, NULL, "path", error)) {
 		return false;
 	}
-	if (!rl_dsn_integer(text, 0, 2147483647, &endpoint->database)) {
-		rl_error_set(error, RL_INVALID, "DSN: the database must be a whole number of 0 or more");
+	if (endpoint->host[0] != '/' || endpoint->host[1] == '\0') {
+		rl_error_set(error, RL_INVALID, "DSN: the path of a socket begins with '/': unix:///run/redis/redis.sock");
+		return false;
+	}
+	if (strlen(endpoint->host) > rl_socket_path_max()) {
+		rl_error_set(error, RL_INVALID, "DSN: the path of a socket can have at most %zu bytes",
+			rl_socket_path_max());
 		return false;
 	}
 	return true;
@@ -136,7 +168,7 @@ bool rl_dsn_host(rl_slice text, rl_endpoint *endpoint, rl_error *error)
 		}
 	}
 	if (host.length == 0 || host.length > 255) {
-		rl_error_set(error, RL_INVALID, "DSN: the host must have 1 to 255 characters");
+		rl_error_set(error, RL_INVALID, "DSN: the host must have 1 to 255 characters: redis://host:port");
 		return false;
 	}
 	if (port != NULL) {

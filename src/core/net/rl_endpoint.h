@@ -7,7 +7,7 @@
  *
  * Options: db, connect_timeout and timeout (seconds), replicas; for a cluster or sentinels seed, for sentinels also
  * sentinel, sentinel_user and sentinel_password; with rediss:// cafile, capath, cert, key, peer_name and verify_peer (0 or
- * 1). Every part is percent-decoded.
+ * 1). Every part is percent-decoded. docs/configuration.md lists the spellings of other clients that are accepted too.
  */
 #ifndef RL_ENDPOINT_H
 #define RL_ENDPOINT_H
@@ -76,6 +76,9 @@ rl_endpoint *rl_endpoint_parse(const char *dsn, size_t length, rl_error *error);
 
 /* The same for a DSN with a user and no password, redis://user@host: each connection asks for its log-in. */
 rl_endpoint *rl_endpoint_parse_asking(const char *dsn, size_t length, rl_error *error);
+
+/* The text inside the quotes that enclose a DSN or a list of them; without such quotes, the text as it is. */
+rl_slice rl_dsn_unquote(rl_slice text);
 
 /* Fills display, identity and address from the rest, as the last step of making an endpoint. False: no memory. */
 bool rl_endpoint_describe(rl_endpoint *endpoint);

@@ -140,6 +140,25 @@ static rl_buffer write_again(const rl_endpoint *endpoint)
 	return dsn;
 }
 
+/* The same endpoint as another client spells it, and as an env file leaves it. */
+static rl_buffer write_foreign(const rl_endpoint *endpoint)
+{
+	static const char *const schemes[] = {"Valkey", "TLS", "UNIX"};
+	rl_buffer plain = write_again(endpoint), dsn = {0};
+	char database[64];
+
+	rl_buffer_append(&plain, "", 1);
+	append_text(&dsn, "\xef\xbb\xbf \"");
+	append_text(&dsn, schemes[endpoint->kind]);
+	append_text(&dsn, strchr(plain.data, ':'));
+	append_option(&dsn, "username", endpoint->user);
+	append_option(&dsn, "password", endpoint->password);
+	snprintf(database, sizeof(database), "&&persistent=1&database=%d\"\r\n", endpoint->database);
+	append_text(&dsn, database);
+	rl_buffer_free(&plain);
+	return dsn;
+}
+
 /* Encoding can make a host longer than 255 characters. */
 static bool has_short_hosts(const rl_endpoint *endpoint)
 {
@@ -151,9 +170,8 @@ static bool has_short_hosts(const rl_endpoint *endpoint)
 	return fine;
 }
 
-static void check_again(const rl_endpoint *endpoint)
+static void check_again(const rl_endpoint *endpoint, rl_buffer dsn)
 {
-	rl_buffer dsn = write_again(endpoint);
 	rl_endpoint *again;
 	rl_error error;
 
@@ -219,7 +237,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	again = rl_endpoint_parse((const char *) data, size, &error);
 	CHECK(again != NULL && strcmp(again->identity, endpoint->identity) == 0);
 	rl_endpoint_release(again);
-	check_again(endpoint);
+	check_again(endpoint, write_again(endpoint));
+	check_again(endpoint, write_foreign(endpoint));
 	rl_endpoint_release(endpoint);
 	return 0;
 }

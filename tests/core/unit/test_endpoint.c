@@ -175,14 +175,14 @@ static void user_and_password_are_percent_decoded(void **state)
 	rl_endpoint_release(endpoint);
 }
 
-static void a_user_needs_a_password(void **state)
+static void user_or_password_may_be_missing(void **state)
 {
 	(void) state;
-	refuse_with("redis://" USER "@h", "user:password");
-	refuse_with("redis://" USER ":@h", "user:password");
-	refuse_with("redis://:@h", "user:password");
-	refuse_with("redis://@h", "user:password");
-	refuse_with("unix://" USER "@/a", "user:password");
+	assert_display("redis://" PASSWORD "@h", "redis://:***@h:6379/0");
+	assert_display("redis://u:@h", "redis://u:***@h:6379/0");
+	assert_display("redis://:@h", "redis://h:6379/0");
+	assert_display("redis://@h", "redis://h:6379/0");
+	assert_display("unix://" PASSWORD "@/a", "unix://:***@/a?db=0");
 }
 
 static void a_database(void **state)
@@ -211,8 +211,8 @@ static void a_database(void **state)
 	refuse_with("redis://h//", "database");
 	refuse_with("redis://h?db=", "database");
 	refuse_with("redis://h?db=x", "database");
-	refuse_with("redis://h/1?db=1", "twice");
-	refuse_with("redis://h?db=1&db=1", "twice");
+	refuse_with("redis://h/1?db=2", "twice");
+	refuse_with("redis://h?db=1&db=2", "twice");
 }
 
 static void a_unix_socket(void **state)
@@ -265,7 +265,7 @@ static void timeouts_in_seconds(void **state)
 		{"1.0000009", 1000000}, {"1%2E5", 1500000}
 	};
 	static const char *const wrong[] = {
-		"", "0", "0.0", "0.0009", "-1", "+1", "1.", ".5", "1e3", "1,5", "x", "1x", " 1", "1 ", "3600.000001", "3601",
+		"", "0", "0.0", "0.0009", "-1", "+1", "1.", ".5", "1e3", "1,5", "x", "1x", " 1", "1 &", "3600.000001", "3601",
 		"99999", "100000", "1000000", "99999999999999999999999", "0x1", "nan", "inf", "1.2.3"
 	};
 	char dsn[100];
@@ -305,11 +305,10 @@ static void the_form_of_the_options(void **state)
 	endpoint = parse("redis://h?db=1&");
 	rl_endpoint_release(endpoint);
 	refuse_with("redis://h?db", "name=value");
-	refuse_with("redis://h?db=1&&timeout=1", "name=value");
-	refuse_with("redis://h?&db=1", "name=value");
+	assert_display("redis://h?&db=1&&timeout=1", "redis://h:6379/1");
 	refuse_with("redis://h?=1", "unknown option");
 	refuse_with("redis://h?DB=1", "unknown option \"DB\"");
-	refuse_with("redis://h?persistent=1", "unknown option \"persistent\"");
+	refuse_with("redis://h?port=1", "unknown option \"port\"");
 	refuse_with("redis://h?db=1;timeout=2", "database");
 	refuse_with("redis://h?timeout=%zz", "percent-encoded");
 	refuse_with("redis://h?db=1?db=2", "database");
@@ -349,8 +348,7 @@ static void percent_signs(void **state)
 static void the_scheme(void **state)
 {
 	static const char *const wrong[] = {
-		"", "r", "redis", "redis:", "redis:/", "redis:h", "localhost", "127.0.0.1:6379", "/run/redis.sock", "tcp://h",
-		"REDIS://h", "Redis://h", " redis://h", "tls://h", "http://h", "unix:/s", "redisss://h"
+		"", "r", "redis", "redis:h", "6379", "//h", "./redis.sock", "http://h", "redisss://h", "\"redis://h"
 	};
 
 	(void) state;
@@ -584,7 +582,7 @@ static void sentinels(void **state)
 	refuse_with("redis://s1?sentinel=", "the option sentinel is empty");
 	refuse_with("redis://s1?seed=b:0", "the port must be");
 	refuse_with("redis://s1?replicas=-1", "a whole number from 0 to 100");
-	refuse_with("unix:///s?seed=b", "unknown option");
+	refuse_with("unix:///s?seed=b", "not for a socket");
 }
 
 /* A node is announced by its IP address, and its certificate names the host of the DSN. */
@@ -620,7 +618,6 @@ static void long_input(void **state)
 	memcpy(dsn, "redis://", 8);
 	refuse_bytes(dsn, length);
 	memcpy(dsn + length - 2, "@h", 2);
-	refuse_bytes(dsn, length);
 	dsn[8] = ':';
 	endpoint = rl_endpoint_parse(dsn, length, &error);
 	assert_non_null(endpoint);
@@ -633,6 +630,7 @@ static void long_input(void **state)
 	refuse_bytes(dsn, length);
 	memset(dsn + 8, '&', length - 8);
 	memcpy(dsn + 8, "h?", 2);
+	dsn[length - 1] = 'x';
 	refuse_bytes(dsn, length);
 	free(dsn);
 }
@@ -691,7 +689,7 @@ int main(void)
 		cmocka_unit_test(user_and_password),
 		cmocka_unit_test(a_password_may_hold_colons_and_at_signs),
 		cmocka_unit_test(user_and_password_are_percent_decoded),
-		cmocka_unit_test(a_user_needs_a_password),
+		cmocka_unit_test(user_or_password_may_be_missing),
 		cmocka_unit_test(a_database),
 		cmocka_unit_test(a_unix_socket),
 		cmocka_unit_test(the_path_of_a_socket_fits_the_system),

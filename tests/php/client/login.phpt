@@ -196,7 +196,7 @@ foreach (['', 'app:secret', ':secret', 'app:', ':'] as $credentials) {
 	$thrown = throws(ValueError::class, fn () => new RedisLock\Client($server->tcpDsn($credentials), login: $login), "a DSN with \"$credentials\"", 'redis://user@host');
 	check(!str_contains($thrown->getMessage(), 'secret'), 'without what it has');
 }
-throws(ValueError::class, fn () => new RedisLock\Client($server->tcpDsn('app')), 'without a login it needs a password', 'user:password');
+check(str_contains(print_r(new RedisLock\Client($server->tcpDsn('app')), true), '//:***@'), 'without a login, one word is the password');
 
 // Where no PHP code can run any more, a release has the connections that are there.
 $code = <<<'PHP'

@@ -136,7 +136,7 @@ $bad = [
 	"redis:///:$encoded@127.0.0.1", "http://:$encoded@127.0.0.1", "unix://:$encoded@relative.sock", "unix://:$encoded@", "redis://:$encoded%@127.0.0.1",
 	"redis://:$encoded%zz@127.0.0.1", "redis://:$raw@127.0.0.1", "redis://user:$raw@127.0.0.1:6379/1", "unix://:$raw@/tmp/redis.sock", "://:$encoded@127.0.0.1",
 	":$encoded@127.0.0.1", "redis:/:$encoded@127.0.0.1", "redis://:hush\0@127.0.0.1",
-	"redis://:$encoded@127.0.0.1?password=$encoded", "redis://127.0.0.1?password=hush", "redis://hush hush@127.0.0.1",
+	"redis://:$encoded@127.0.0.1?password=2$encoded", "redis://127.0.0.1?password=hush&hush=1", "redis://hush hush@127.0.0.1/x",
 	"redis://:$encoded@127.0.0.1,redis://:$encoded@127.0.0.2",
 ];
 foreach ($bad as $i => $dsn) {
