@@ -322,6 +322,7 @@ See CHANGELOG.md.
   <file name="tests/php/checkpoints/kinds.phpt" role="test"/>
   <file name="tests/php/checkpoints/lost.inc" role="test"/>
   <file name="tests/php/checkpoints/magic_call.phpt" role="test"/>
+  <file name="tests/php/client/addresses.phpt" role="test"/>
   <file name="tests/php/client/connections.phpt" role="test"/>
   <file name="tests/php/client/dsn.phpt" role="test"/>
   <file name="tests/php/client/dsn_invalid.phpt" role="test"/>
@@ -464,6 +465,7 @@ See CHANGELOG.md.
   <file name="tests/php/holder/holder.inc" role="test"/>
   <file name="tests/php/holder/kinds.phpt" role="test"/>
   <file name="tests/php/holder/renewal.phpt" role="test"/>
+  <file name="tests/php/include/addresses.inc" role="test"/>
   <file name="tests/php/include/check.inc" role="test"/>
   <file name="tests/php/include/cluster.inc" role="test"/>
   <file name="tests/php/include/fault_proxy.inc" role="test"/>
@@ -605,8 +607,10 @@ See CHANGELOG.md.
   <file name="tests/php/tls/resumed.phpt" role="test"/>
   <file name="tests/php/tls/skipif.inc" role="test"/>
   <file name="tests/php/tls/stalled.phpt" role="test"/>
+  <file name="tests/php/tls/system_minimum.phpt" role="test"/>
   <file name="tests/php/tls/tls.inc" role="test"/>
   <file name="tests/php/tls/verified.phpt" role="test"/>
+  <file name="tests/php/tool/addresses.phpt" role="test"/>
   <file name="tests/php/tool/bench.phpt" role="test"/>
   <file name="tests/php/tool/cluster.phpt" role="test"/>
   <file name="tests/php/tool/commands.phpt" role="test"/>
@@ -627,6 +631,7 @@ See CHANGELOG.md.
   <file name="tests/php/tool/ls.phpt" role="test"/>
   <file name="tests/php/tool/man_page.phpt" role="test"/>
   <file name="tests/php/tool/managed_services.phpt" role="test"/>
+  <file name="tests/php/tool/php_ini.phpt" role="test"/>
   <file name="tests/php/tool/quorum.phpt" role="test"/>
   <file name="tests/php/tool/release.phpt" role="test"/>
   <file name="tests/php/tool/run_lease.phpt" role="test"/>
@@ -708,6 +713,7 @@ See CHANGELOG.md.
   <file name="tool/Doctor/ClusterCheck.php" role="data"/>
   <file name="tool/Doctor/FenceCheck.php" role="data"/>
   <file name="tool/Doctor/Finding.php" role="data"/>
+  <file name="tool/Doctor/IniCheck.php" role="data"/>
   <file name="tool/Doctor/LockCheck.php" role="data"/>
   <file name="tool/Doctor/MemoryCheck.php" role="data"/>
   <file name="tool/Doctor/NodeCheck.php" role="data"/>

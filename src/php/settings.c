@@ -103,9 +103,32 @@ PHP_INI_BEGIN()
 		zend_redislock_globals, redislock_globals)
 PHP_INI_END()
 
+/*
+ * PHP ignores a name in the wrong case, so every machine would lock on its own localhost. This goes to the log only: a
+ * warning could end up in the output of a program that works.
+ */
+static void log_wrong_case(void)
+{
+	zend_string *name;
+
+	ZEND_HASH_FOREACH_STR_KEY(php_ini_get_configuration_hash(), name) {
+		for (const zend_ini_entry_def *entry = ini_entries; name != NULL && entry->name != NULL; entry++) {
+			if (zend_binary_strcasecmp(ZSTR_VAL(name), ZSTR_LEN(name), entry->name, entry->name_length) == 0
+					&& strcmp(ZSTR_VAL(name), entry->name) != 0) {
+				char message[200];
+
+				snprintf(message, sizeof(message), "redislock: PHP ignores %s in php.ini, because names are "
+					"case-sensitive; write %s", ZSTR_VAL(name), entry->name);
+				php_log_err(message);
+			}
+		}
+	} ZEND_HASH_FOREACH_END();
+}
+
 void php_redislock_register_settings(int module_number)
 {
 	zend_register_ini_entries(ini_entries, module_number);
+	log_wrong_case();
 }
 
 void php_redislock_unregister_settings(int module_number)

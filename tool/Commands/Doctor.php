@@ -13,6 +13,7 @@ use RedisLock\Tool\Doctor\ClockCheck;
 use RedisLock\Tool\Doctor\ClusterCheck;
 use RedisLock\Tool\Doctor\FenceCheck;
 use RedisLock\Tool\Doctor\Finding;
+use RedisLock\Tool\Doctor\IniCheck;
 use RedisLock\Tool\Doctor\LockCheck;
 use RedisLock\Tool\Doctor\MemoryCheck;
 use RedisLock\Tool\Doctor\Patient;
@@ -121,7 +122,7 @@ final class Doctor extends Command
 	private function checks(): array
 	{
 		return [
-			new ClassCheck(), new AdminCheck(), new SentinelCheck(), new ReachCheck(), new ProxyCheck(), new ServerCheck(), new ClusterCheck(), new MemoryCheck(),
+			new IniCheck(), new ClassCheck(), new AdminCheck(), new SentinelCheck(), new ReachCheck(), new ProxyCheck(), new ServerCheck(), new ClusterCheck(), new MemoryCheck(),
 			new PersistenceCheck(), new ReplicationCheck(), new ClockCheck(), new FenceCheck(), new TimeoutCheck(), new RightsCheck(), new QuorumCheck(), new LockCheck(),
 		];
 	}

@@ -1,0 +1,48 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tool\Doctor;
+
+/** Finds lines in php.ini that PHP ignores or cuts. A finding never quotes a value, which may hold a password. */
+final class IniCheck implements Check
+{
+	/** An unquoted value with "=", or with ";" in its password. */
+	private const CUT = '~^[^"\';]*(=|(?<=\S);\S*@)~';
+
+	public function title(): string
+	{
+		return 'PHP reads the settings in php.ini as they are written';
+	}
+
+	/** @return iterable<Finding> */
+	public function findings(Patient $patient): iterable
+	{
+		$files = array_map(
+			trim(...),
+			[(string) php_ini_loaded_file(), ...explode(",\n", (string) php_ini_scanned_files())],
+		);
+		foreach (array_filter($files, is_readable(...)) as $file) {
+			foreach (file($file) ?: [] as $index => $line) {
+				if (preg_match('~^(?:\xef\xbb\xbf)?\s*(redis[_-]?lock[._]\w+)\s*=\s*(.*)~i', $line, $match) !== 1) {
+					continue;
+				}
+				$where = "$file, line " . ($index + 1);
+				if (ini_get($match[1]) === false && $match[1] !== 'redislock.quorum_max_ttl') {
+					yield Finding::warning(
+						'ini-name',
+						null,
+						"$where: PHP ignores $match[1]. Without redislock.servers, locks go to localhost",
+						'write the name in lower case, as `php --ri redislock` shows it',
+					);
+				} elseif ($match[1] === 'redislock.servers' && preg_match(self::CUT, $match[2]) === 1) {
+					yield Finding::warning(
+						'ini-quotes',
+						null,
+						"$where: PHP cuts the unquoted DSN at '=' or ';'",
+						'write redislock.servers = "redis://..."',
+					);
+				}
+			}
+		}
+	}
+}
