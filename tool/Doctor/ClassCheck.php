@@ -10,7 +10,6 @@ namespace RedisLock\Tool\Doctor;
 final class ClassCheck implements Check
 {
 	private const MOST_FILES = 200000;
-	private const MOST_BYTES = 2 << 20;
 
 	public function title(): string
 	{
@@ -20,8 +19,6 @@ final class ClassCheck implements Check
 	public function findings(Patient $patient): iterable
 	{
 		$names = array_map(strtolower(...), (new \ReflectionExtension('redislock'))->getClassNames());
-		$short = array_unique(array_map(fn (string $name): string => preg_replace('/^.*\\\\/', '', $name), $names));
-		$words = '/\b(?:class|interface|trait|enum)\s+(?:' . implode('|', $short) . ')\b/i';
 		foreach ($patient->paths as $path) {
 			$files = 0;
 			foreach ($this->files($path) as $file) {
@@ -34,11 +31,12 @@ final class ClassCheck implements Check
 					);
 					break;
 				}
-				$code = (string) @file_get_contents($file, length: self::MOST_BYTES);
-				if (stripos($code, 'redislock') === false || !preg_match($words, $code)) {
-					continue;
+				$code = @file_get_contents($file);
+				$classes = $code === false ? null : $this->declared($code);
+				if ($classes === null) {
+					yield new Finding('not-checked', Severity::Unknown, null, "$file could not be read", 'check its permissions, and that PHP allows highlight_string()');
 				}
-				foreach (array_intersect($this->declared($file), $names) as $class) {
+				foreach (array_intersect($classes ?? [], $names) as $class) {
 					yield Finding::problem(
 						'class-in-the-way',
 						null,
@@ -64,7 +62,7 @@ final class ClassCheck implements Check
 				&& !$this->isPolyfill($file),
 		);
 		foreach (new \RecursiveIteratorIterator($folders, \RecursiveIteratorIterator::LEAVES_ONLY, \RecursiveIteratorIterator::CATCH_GET_CHILD) as $file) {
-			if (preg_match('/(?<!\.stub)\.(php|inc|phtml)$/i', $file)) {
+			if (preg_match('/(?<!\.stub)\.(php|inc|phtml)$/i', $file) && is_file($file)) {
 				yield $file;
 			}
 		}
@@ -76,28 +74,29 @@ final class ClassCheck implements Check
 		return is_file($package) && (json_decode((string) file_get_contents($package), true)['name'] ?? null) === 'redislock/polyfill';
 	}
 
-	/** The classes that this file declares, lower case, with their namespaces. @return list<string> */
-	private function declared(string $file): array
+	/** @return list<string>|null the classes that may conflict, lower case, with their namespaces; null: unknown */
+	private function declared(string $source): ?array
 	{
-		// Without comments. This needs no tokenizer, which not every PHP has.
-		$code = (string) @php_strip_whitespace($file);
-		// Then without what is not code, and without strings, which may hold code.
-		$code = preg_replace('/\A.*?<\?(?:php\b|=)|\?>.*?(?:<\?(?:php\b|=)|\z)/si', ' ', $code);
-		$code = preg_replace('/<<<\s*["\']?(\w+)["\']?\R.*?^\s*\1\b/sm', "''", $code);
-		$code = (string) preg_replace('/\'(?:[^\'\\\\]|\\\\.)*\'|"(?:[^"\\\\]|\\\\.)*"/s', "''", $code);
-		preg_match_all(
-			'/\bnamespace\b\s*([\w\\\\]*)\s*[;{]|\b(?:class|interface|trait|enum)\s+(\w+)/i',
-			$code,
-			$found,
-			PREG_SET_ORDER,
-		);
+		if (stripos($source, 'redislock') === false) {
+			return [];
+		}
+		// The highlighter is PHP's own lexer, and needs no extension. Strings, comments and HTML get other colours.
+		ini_set('highlight.keyword', 'code');
+		ini_set('highlight.default', 'code');
+		$spans = function_exists('highlight_string') ? explode('color: code">', highlight_string($source, true)) : null;
+		$code = implode(' ', array_map(fn (string $span): string => explode('</span>', $span, 2)[0], array_slice($spans ?? [], 1)));
+		$code = strtr($code, ['&nbsp;' => ' ', '<br />' => ' ']);
+		$pattern = '/(?<![$\w])(?:namespace(?:\s++([\w\\\\]++)\s*+[;{]|\s*+\{)|(?:class|interface|trait|enum)\s++(\w++))/i';
+		if ($spans === null || preg_match_all($pattern, $code, $found, PREG_SET_ORDER) === false) {
+			return null;
+		}
 		$classes = [];
 		$space = '';
 		foreach ($found as $one) {
 			if (isset($one[2])) {
 				$classes[] = strtolower($space . $one[2]);
 			} else {
-				$space = $one[1] === '' ? '' : "$one[1]\\";
+				$space = isset($one[1]) ? "$one[1]\\" : '';
 			}
 		}
 		return array_values(array_unique($classes));

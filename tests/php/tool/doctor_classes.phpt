@@ -46,6 +46,21 @@ same([0, []], $in_the_way([], $folder), 'without --path only where a composer.js
 file_put_contents("$folder/composer.json", '{}');
 same(1, $in_the_way([], $folder)[0], 'and here there is one');
 same([1, ['space.inc', 'space.inc']], $in_the_way(['--path', "$folder/vendor", '--path', "$folder/vendor/some"]), 'two of them');
+
+mkdir("$folder/hard");
+$long = str_repeat('x\\n', 750_000);
+$before = [
+	"\$a = \"$long\";", "\$a = '$long';", "\$a = <<<TEXT\n$long\nTEXT;", "/* $long */", "?>$long it's<?php", '$a = "?>";',
+	'$a = "{$b[\'"\']}";', '$a = "<<<A' . "\n" . '";', "\$a = '\xff';",
+];
+foreach ($before as $i => $code) {
+	file_put_contents("$folder/hard/$i.php", "<?php $code class /* ours */ RedisLock { const\nA = \"'\"; }");
+	file_put_contents("$folder/hard/not$i.php", "<?php namespace App; \$a = \$namespace; $code class RedisLock {}");
+}
+$all = array_map(fn (int $i) => "$i.php", array_keys($before));
+same([1, $all], $in_the_way(['--path', "$folder/hard"]), 'behind long or odd strings, comments and HTML');
+$ran = tool(['doctor', '--path', "$folder/vendor"], $environment, settings: ['disable_functions' => 'highlight_string']);
+check(str_contains($ran['out'], 'space.inc could not be read'), 'a file that was not checked is reported', ran: $ran);
 done();
 --EXPECT--
-4 checks passed
+6 checks passed
