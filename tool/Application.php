@@ -104,6 +104,8 @@ final class Application
 				ExitCode::USAGE,
 				$json,
 			);
+		} catch (\UnexpectedValueException $unreadableFolder) {
+			return self::problem($unreadableFolder, $unreadableFolder->getMessage(), ExitCode::OS, $json);
 		} catch (Stop $stop) {
 			return self::problem($stop, $stop->getMessage(), $stop->getCode(), $json);
 		} catch (\RedisLock\RedisLockException | NoAnswer | RespError $problem) {
@@ -134,6 +136,7 @@ final class Application
 
 	private static function problem(\Throwable $problem, string $message, int $status, bool $json): int
 	{
+		$status = self::lacksDescriptors($message) ? ExitCode::OS : $status;
 		@fwrite(STDERR, "redislock: $message\n");
 		if ($json) {
 			$class = (new \ReflectionClass($problem))->getShortName();
@@ -142,6 +145,12 @@ final class Application
 			);
 		}
 		return $status;
+	}
+
+	private static function lacksDescriptors(string $message): bool
+	{
+		// As glibc and musl word it.
+		return str_contains($message, 'Too many open files') || str_contains($message, 'No file descriptors available');
 	}
 
 	/** Ends as if the signal had not been caught, so that whoever started us sees the truth. */
@@ -159,7 +168,10 @@ final class Application
 		ini_set('zend.exception_ignore_args', '1');
 		ini_set('display_errors', 'stderr');
 		ini_set('html_errors', '0');
+		ini_set('memory_limit', '-1');
 		set_time_limit(0);
+		// Debian's PHP crashes if it has no free file descriptor when it first reads the time zones.
+		date_default_timezone_get();
 		set_error_handler(function (int $level, string $text): bool {
 			if (error_reporting() & $level) {
 				@fwrite(STDERR, "redislock: warning: $text\n");

@@ -58,6 +58,8 @@ final class Bench extends Command
 		function_exists('pcntl_fork') || throw new Stop('bench needs the PHP extension pcntl', ExitCode::CONFIG);
 		// A name that nobody uses again need not be remembered for a week.
 		ini_set('redislock.fence_retention', '60');
+		// Workers are silent until they are done.
+		ini_set('default_socket_timeout', '-1');
 		$name = 'redislock-bench:' . bin2hex(random_bytes(6));
 		$free = $this->free($name, $seconds, $context);
 		$queue = $this->queue("$name-queue", $seconds, $workers, $context);
@@ -100,16 +102,30 @@ final class Bench extends Command
 	{
 		$begin = hrtime(true) + 200_000_000;
 		$pipes = [];
-		for ($i = 0; $i < $workers; $i++) {
-			$pair = stream_socket_pair(STREAM_PF_UNIX, STREAM_SOCK_STREAM, 0);
-			$pid = pcntl_fork();
-			if ($pid === 0) {
-				$this->worker($name, $begin, $seconds, $pair[1], $context);
+		try {
+			while (count($pipes) < $workers) {
+				$pair = @stream_socket_pair(STREAM_PF_UNIX, STREAM_SOCK_STREAM, 0)
+					?: throw new Stop("no file descriptors for $workers workers: raise `ulimit -n`", ExitCode::OS);
+				$pid = @pcntl_fork();
+				if ($pid === 0) {
+					array_map(fclose(...), [$pair[0], ...$pipes]);
+					$this->worker($name, $begin, $seconds, $pair[1], $context);
+				}
+				fclose($pair[1]);
+				$pid > 0 || throw new Stop('cannot fork: ' . pcntl_strerror(pcntl_get_last_error()), ExitCode::OS);
+				$pipes[$pid] = $pair[0];
 			}
-			fclose($pair[1]);
-			$pid > 0 || throw new Stop('cannot fork: ' . pcntl_strerror(pcntl_get_last_error()), ExitCode::OS);
-			$pipes[$pid] = $pair[0];
+			return $this->collect($pipes, $seconds);
+		} finally {
+			foreach (function_exists('posix_kill') ? array_keys($pipes) : [] as $pid) {
+				pcntl_waitpid($pid, $status, WNOHANG) === 0 && posix_kill($pid, SIGKILL) && pcntl_waitpid($pid, $status);
+			}
 		}
+	}
+
+	/** @param array<int, resource> $pipes by process id @return array<string, mixed> */
+	private function collect(array $pipes, float $seconds): array
+	{
 		$times = $fences = $counts = [];
 		$disordered = false;
 		foreach ($pipes as $pid => $pipe) {
@@ -128,7 +144,7 @@ final class Bench extends Command
 			}
 		}
 		return self::statistics($times, $seconds) + [
-			'workers' => $workers, 'least' => min($counts), 'most' => max($counts),
+			'workers' => count($pipes), 'least' => min($counts), 'most' => max($counts),
 			'fences_in_order' => !$disordered && count(array_unique($fences)) === count($fences),
 		];
 	}
