@@ -1,0 +1,40 @@
+<?php
+/* The tool and the extension can be updated in either order. */
+declare(strict_types=1);
+
+require __DIR__ . '/versions.inc';
+
+$server = RedisServer::start();
+$lock = $server->client(timeout: 30.0)->lock('held', 600.0);
+$fence = (string) $lock->acquire();
+$run = function (Version $version, string $arguments, string $path = '/nonexistent') use ($server): array {
+	// A php.ini, because a tool that takes over runs in a new PHP.
+	preg_match_all("/extension=[^ ']+/", $version->phpOptions(), $extensions);
+	file_put_contents("$server->dir/php.ini", implode("\n", $extensions[0]));
+	$words = [
+		'env', "PATH=$path", "PHPRC=$server->dir", 'PHP_INI_SCAN_DIR=', 'REDISLOCK_PREFIX=test:',
+		'REDISLOCK_SERVERS=' . $server->dsn(query: 'timeout=30'), PHP_BINARY, "$version->tree/bin/redislock",
+	];
+	exec(implode(' ', array_map(escapeshellarg(...), $words)) . " $arguments 2>&1", $lines, $status);
+	return [$status, implode("\n", $lines)];
+};
+$says = fn (int $status, string $text, array $ran, string $what) => check(
+	$ran[0] === $status && str_contains($ran[1], $text),
+	$what,
+	ran: $ran,
+);
+
+[$old, $new] = [array_column(Version::releases(), null, 'name')['1.0.0'], Version::current()];
+$says(0, $fence, $run($old->onExtensionOf($new), 'ls'), 'the old tool on the new extension');
+
+$ahead = $new->onExtensionOf($old);
+same([0, 'done'], $run($ahead, 'run job /bin/echo done'), 'run on the old extension');
+same(1, $run($ahead, 'run held /bin/echo done')[0], 'run under a held lock');
+$says(0, 'hand over', $run($ahead, 'bench -t 0.1 -w 1'), 'bench');
+$says(0, $fence, $run($ahead, 'ls', "$new->tree/bin:$old->tree/bin"), 'ls through the old tool in the PATH');
+$says(78, 'needs the extension 1.1', $run($ahead, 'ls', "$new->tree/bin"), 'ls without it');
+
+foreach ([$old, $new] as $version) {
+	$says(78, 'is not loaded', $run($version->onPolyfill(), 'ls'), "$version->name without the extension");
+}
+finish();
