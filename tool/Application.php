@@ -170,8 +170,6 @@ final class Application
 		ini_set('html_errors', '0');
 		ini_set('memory_limit', '-1');
 		set_time_limit(0);
-		// Debian's PHP crashes if it has no free file descriptor when it first reads the time zones.
-		date_default_timezone_get();
 		set_error_handler(function (int $level, string $text): bool {
 			if (error_reporting() & $level) {
 				@fwrite(STDERR, "redislock: warning: $text\n");

@@ -12,7 +12,7 @@ require __DIR__ . '/tool.inc';
 
 $server = RedisServer::start();
 $environment = ['REDISLOCK_SERVERS' => $server->dsn()];
-// Counted from what is open already, which differs under sanitizers. They need descriptors again at the end.
+// Leaves FREE descriptors, however many this PHP has inherited.
 file_put_contents("$server->dir/limit.php", <<<'PHP'
 	<?php
 	@posix_setrlimit(POSIX_RLIMIT_NOFILE, 200, (int) posix_getrlimit()['hard openfiles']);
