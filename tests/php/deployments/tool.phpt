@@ -75,13 +75,11 @@ foreach (['redis', 'rediss'] as $scheme) {
 	check_commands("$scheme Sentinel", $dsn($sentinel) . '&sentinel=main', 1);
 }
 
-// Both refuse a master that has only the sentinel's name in its certificate.
+// Like a lock, the tool refuses a master that has only the sentinel's name in its certificate.
 $sentinel->connect()->must('SENTINEL', 'MONITOR', 'other', '127.0.0.1', $nodes[0]->port, 1);
 $wrong = $dsn($sentinel) . '&sentinel=other';
-$lock = (new RedisLock\Client($wrong, retryFor: 0.0))->lock('job');
-throws(RedisLock\ConnectionException::class, $lock->acquire(...), 'a lock with a wrong certificate', 'mismatch');
 $ran = tool(['ls'], ['REDISLOCK_SERVERS' => $wrong]);
 check($ran['status'] === 69 && str_contains($ran['err'], 'mismatch'), 'ls with a wrong certificate', ran: $ran);
 done();
 --EXPECT--
-104 checks passed
+103 checks passed

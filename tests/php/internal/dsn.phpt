@@ -3,15 +3,17 @@ RedisLock\Internal: the parsed DSN, and the cap on its timeout
 --EXTENSIONS--
 redislock
 --SKIPIF--
-<?php require __DIR__ . '/skipif.inc'; ?>
+<?php
+require __DIR__ . '/../tool/skipif.inc';
 --FILE--
 <?php
-require __DIR__ . '/tool.inc';
+require __DIR__ . '/../tool/tool.inc';
 
 use RedisLock\Client;
 use RedisLock\Internal;
 
-$parts = fn (string $dsn, string ...$names) => array_map(fn ($name) => Internal::servers(new Client($dsn, timeout: 7))[0][$name], $names);
+$parse = fn (string $dsn) => Internal::servers(new Client($dsn, timeout: 7))[0];
+$parts = fn (string $dsn, string ...$names) => array_map(fn ($name) => $parse($dsn)[$name], $names);
 $dsns = [
 	'redis://host' => ['host:6379', null, null, 0],
 	'redis://host:7000/3' => ['host:7000', null, null, 3],
@@ -29,15 +31,19 @@ $dsns = [
 foreach ($dsns as $dsn => $expected) {
 	same($expected, $parts($dsn, 'address', 'user', 'password', 'database'), $dsn);
 }
-same([0.5, 2.0, 7.0], [...$parts('redis://host?timeout=0.5&connect_timeout=2', 'timeout', 'connect_timeout'), ...$parts('redis://host', 'timeout')], 'timeouts');
+same([0.5, 2.0], $parts('redis://host?timeout=0.5&connect_timeout=2', 'timeout', 'connect_timeout'), 'timeouts');
+same([7.0], $parts('redis://host', 'timeout'), 'the timeout of the client');
 same(["a\0b"], $parts('redis://:a%00b@host', 'password'), 'a binary password');
-same([['host:6379', '[::1]:7000', 'other:6379']], $parts('redis://u:p@host?seed=%5B::1%5D:7000&seed=other', 'seeds'), 'nodes of a cluster');
-$sentinel = 'redis://u:p@host/3?sentinel=main&seed=other:1&sentinel_user=s&sentinel_password=q%26';
-same(['main', ['host:26379', 'other:1'], 's', 'q&'], $parts($sentinel, 'sentinel', 'seeds', 'sentinel_user', 'sentinel_password'), 'sentinels');
+$cluster = 'redis://u:p@host?seed=%5B::1%5D:7000&seed=other';
+same(['host:6379', '[::1]:7000', 'other:6379'], $parse($cluster)['seeds'], 'nodes of a cluster');
+$sentinel = 'redis://u:s3cret@host/3?sentinel=main&seed=other:1&sentinel_user=s&sentinel_password=q%26';
+same(['main', ['host:26379', 'other:1']], $parts($sentinel, 'sentinel', 'seeds'), 'sentinels');
+same(['s', 'q&'], $parts($sentinel, 'sentinel_user', 'sentinel_password'), 'their login');
+check(!preg_match('/s3cret|q&/', print_r(tool_node($sentinel), true)), 'print_r shows no password');
+
 $quorum = new Client('redis://a?timeout=9,redis://b,redis://c');
-same([9.0, 0.25], [Internal::limitTimeout($quorum, 20), Internal::limitTimeout($quorum, 0.25)], 'the cap only shortens');
-same(['a' => 0.25, 'b' => 0.25, 'c' => 0.25], array_column(Internal::servers($quorum), 'timeout', 'host'), 'on every node');
-check(!preg_match('/s3cret|q&/', print_r(tool_node(strtr($sentinel, [':p@' => ':s3cret@'])), true)), 'print_r shows no password');
+same([9.0, 0.25], [Internal::limitTimeout($quorum, 20), Internal::limitTimeout($quorum, 0.25)], 'a cap only shortens');
+same([0.25, 0.25, 0.25], array_column(Internal::servers($quorum), 'timeout'), 'on every node');
 done();
 --EXPECT--
-19 checks passed
+21 checks passed

@@ -3,10 +3,11 @@ tool/Node: every shape of answer, in whatever pieces; nonsense, silence and an e
 --EXTENSIONS--
 redislock
 --SKIPIF--
-<?php require __DIR__ . '/skipif.inc'; ?>
+<?php
+require __DIR__ . '/../tool/skipif.inc';
 --FILE--
 <?php
-require __DIR__ . '/tool.inc';
+require __DIR__ . '/../tool/tool.inc';
 
 use RedisLock\Tool\NoAnswer;
 use RedisLock\Tool\RespError;
