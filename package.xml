@@ -353,6 +353,7 @@ See CHANGELOG.md.
   <file name="tests/php/deployments/referee.inc" role="test"/>
   <file name="tests/php/deployments/scene.inc" role="test"/>
   <file name="tests/php/deployments/table.phpt" role="test"/>
+  <file name="tests/php/deployments/tool.phpt" role="test"/>
   <file name="tests/php/deployments/workers.inc" role="test"/>
   <file name="tests/php/endurance/cycles.phpt" role="test"/>
   <file name="tests/php/endurance/failed_connections.phpt" role="test"/>
@@ -486,6 +487,8 @@ See CHANGELOG.md.
   <file name="tests/php/inspect/by_token.phpt" role="test"/>
   <file name="tests/php/inspect/force_release.phpt" role="test"/>
   <file name="tests/php/inspect/states.phpt" role="test"/>
+  <file name="tests/php/internal/connection.phpt" role="test"/>
+  <file name="tests/php/internal/dsn.phpt" role="test"/>
   <file name="tests/php/keeper/anywhere.phpt" role="test"/>
   <file name="tests/php/keeper/deployments.phpt" role="test"/>
   <file name="tests/php/keeper/fpm.phpt" role="test"/>
@@ -614,7 +617,6 @@ See CHANGELOG.md.
   <file name="tests/php/tool/bench.phpt" role="test"/>
   <file name="tests/php/tool/cluster.phpt" role="test"/>
   <file name="tests/php/tool/commands.phpt" role="test"/>
-  <file name="tests/php/tool/connection.phpt" role="test"/>
   <file name="tests/php/tool/doctor_classes.phpt" role="test"/>
   <file name="tests/php/tool/doctor_clock.phpt" role="test"/>
   <file name="tests/php/tool/doctor_cluster.phpt" role="test"/>
@@ -625,9 +627,9 @@ See CHANGELOG.md.
   <file name="tests/php/tool/doctor_server.phpt" role="test"/>
   <file name="tests/php/tool/doctor_settings.phpt" role="test"/>
   <file name="tests/php/tool/doctor_states.phpt" role="test"/>
-  <file name="tests/php/tool/dsn.phpt" role="test"/>
   <file name="tests/php/tool/holder.phpt" role="test"/>
   <file name="tests/php/tool/inspect.phpt" role="test"/>
+  <file name="tests/php/tool/limits.phpt" role="test"/>
   <file name="tests/php/tool/ls.phpt" role="test"/>
   <file name="tests/php/tool/man_page.phpt" role="test"/>
   <file name="tests/php/tool/managed_services.phpt" role="test"/>
