@@ -5,6 +5,8 @@ redislock
 pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--ENV--
+USE_TRACKED_ALLOC=1
 --FILE--
 <?php
 
