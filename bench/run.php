@@ -206,7 +206,7 @@ function measure_cycle(): void
 {
 	$server = RedisServer::start(tcp: true);
 	$builds = isset(OPTIONS['against']) ? ['redislock', 'redislock, the other build'] : ['redislock'];
-	$libraries = [...$builds, 'redislock, not counting', ...(OPTIONS['peers'] ? ['phpredis by hand, with a fence'] : [])];
+	$libraries = [...$builds, 'redislock, not counting', 'redislock, with holder details', ...(OPTIONS['peers'] ? ['phpredis by hand, with a fence'] : [])];
 	$tcp = race(workers($libraries, [$server->tcpDsn()]), 1000, [$server]);
 	$unix = race(workers($libraries, [$server->dsn()]), 1000, [$server]);
 	$rows = [['acquire and release', 'TCP', 'redislock ÷ this', 'unix socket', 'redislock ÷ this', 'client instructions', 'redislock ÷ this']];

@@ -134,6 +134,9 @@ function library(string $name, array $dsns): array
 				$lock->release();
 				return true;
 			}];
+		case 'redislock, with holder details':
+			$lock = (new \RedisLock\Client($dsns, 'bench:'))->lock('detailed', LEASE, label: 'App\Jobs\ImportOrders 1234567');
+			return [$lock->acquire(...), $lock->release(...)];
 		case 'redislock semaphore':
 			$permit = (new \RedisLock\Client($dsns, 'bench:'))->semaphore('api', 5, LEASE);
 			return [static fn (float $wait) => $permit->acquire($wait), $permit->release(...)];

@@ -40,9 +40,9 @@ if redis7 and not holder then
 		if not stored or (#stored == #now and stored < now and string.find(stored, '^[1-9]%d*$')) then
 			if not details then
 				return now
-			elseif tonumber(ARGV[2]) <= tonumber(retention) then
-				-- What write_details() does, without its functions.
-				redis.pcall('SET', string.gsub(KEYS[2], '}:redislock:fence', '}:redislock:details', 1),
+			elseif #ARGV[2] < #retention and #KEYS[2] == #KEYS[1] + 18 then
+				-- What write_details() does, for a lease shorter than the retention and a name without a hash tag.
+				redis.pcall('SET', '{' .. KEYS[1] .. '}:redislock:details',
 					now .. ' ' .. ARGV[1] .. '\n' .. now .. details, 'PX', ARGV[2])
 				return now
 			end

@@ -16,7 +16,8 @@
 local records = ARGV[#ARGV] == 'details' and table.remove(ARGV) and {}
 
 local function add_record(token, weight, stamp)
-	if records then
+	-- Readers have no limit, and a reply has.
+	if records and #records < 1000 then
 		--include lib/details.lua
 		local record = string.sub(read_details(string.gsub(token, '^minhold:', ''), weight, stamp) or '', 1, 512)
 		records[#records + 1] = #record .. ' ' .. record

@@ -16,11 +16,19 @@
 local ours = redis.call('GET', KEYS[1]) == ARGV[1]
 local fence = ARGV[2] or ''
 --include lib/compare_fence.lua
+local alone = ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0)
 if ours and ARGV[4] then
-	--include lib/helper_key.lua
-	redis.pcall('DEL', helper_key('details'))
+	-- The length of the fence key shows a name without a hash tag.
+	local key = KEYS[2] and #KEYS[2] == #KEYS[1] + 18 and '{' .. KEYS[1] .. '}:redislock:details'
+	if not key then
+		--include lib/helper_key.lua
+		key = helper_key('details')
+	end
+	if tonumber(redis.pcall('DEL', key, alone and KEYS[1] or key)) and alone then
+		return 1
+	end
 end
-if ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then
+if alone then
 	redis.call('DEL', KEYS[1])
 	return 1
 end

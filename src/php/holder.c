@@ -52,7 +52,7 @@ void php_redislock_holder_free(php_redislock_holder *holder)
 }
 
 /* Once per process: a forked child must not store its parent's process id. */
-static void describe(php_redislock_holder *holder)
+static zend_never_inline void describe(php_redislock_holder *holder)
 {
 	const int process = rl_runtime_process(holder->client->runtime);
 

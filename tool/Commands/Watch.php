@@ -110,6 +110,7 @@ final class Watch extends Command
 					$now->reserved ? 'reserved' : 'free',
 					$now->reserved ? 'released, reserved for the first waiter' : 'free',
 				],
+				$now->isMinHold() && $now->fence === $last->fence => ['finished', 'finished, held for another ' . Text::duration($now->remaining)],
 				default => ['acquired', "acquired $holder"],
 			};
 		} elseif ($now->reserved !== $last->reserved) {

@@ -30,8 +30,8 @@ stored = redis.pcall('SET', KEYS[2], now, 'PX', retention, 'GET')
 if not stored or (#stored == #now and stored < now and string.find(stored, '^[1-9]%d*$')) then
 if not details then
 return now
-elseif tonumber(ARGV[2]) <= tonumber(retention) then
-redis.pcall('SET', string.gsub(KEYS[2], '}:redislock:fence', '}:redislock:details', 1),
+elseif #ARGV[2] < #retention and #KEYS[2] == #KEYS[1] + 18 then
+redis.pcall('SET', '{' .. KEYS[1] .. '}:redislock:details',
 now .. ' ' .. ARGV[1] .. '\n' .. now .. details, 'PX', ARGV[2])
 return now
 end
@@ -483,7 +483,7 @@ end
 end
 local records = ARGV[#ARGV] == 'details' and table.remove(ARGV) and {}
 local function add_record(token, weight, stamp)
-if records then
+if records and #records < 1000 then
 local function helper_key(kind)
 local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
 return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
@@ -2283,14 +2283,21 @@ local stored = redis.pcall('GET', KEYS[2])
 ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]
 or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
 end
+local alone = ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0)
 if ours and ARGV[4] then
+local key = KEYS[2] and #KEYS[2] == #KEYS[1] + 18 and '{' .. KEYS[1] .. '}:redislock:details'
+if not key then
 local function helper_key(kind)
 local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
 return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
 end
-redis.pcall('DEL', helper_key('details'))
+key = helper_key('details')
 end
-if ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then
+if tonumber(redis.pcall('DEL', key, alone and KEYS[1] or key)) and alone then
+return 1
+end
+end
+if alone then
 redis.call('DEL', KEYS[1])
 return 1
 end

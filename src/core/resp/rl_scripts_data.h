@@ -31,8 +31,8 @@ typedef enum rl_script_id {
 static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	[RL_SCRIPT_ACQUIRE] = {
 		"acquire",
-		"57b80a5964b04b1fdbe98bf523e4224e88452cf9",
-		5807,
+		"689c3218fc38f96d98c73d2c3f663295e0acf648",
+		5790,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -61,8 +61,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"if not stored or (#stored == #now and stored < now and string.find(stored, '^[1-9]%d*$')) then\n"
 		"if not details then\n"
 		"return now\n"
-		"elseif tonumber(ARGV[2]) <= tonumber(retention) then\n"
-		"redis.pcall('SET', string.gsub(KEYS[2], '}:redislock:fence', '}:redislock:details', 1),\n"
+		"elseif #ARGV[2] < #retention and #KEYS[2] == #KEYS[1] + 18 then\n"
+		"redis.pcall('SET', '{' .. KEYS[1] .. '}:redislock:details',\n"
 		"now .. ' ' .. ARGV[1] .. '\\n' .. now .. details, 'PX', ARGV[2])\n"
 		"return now\n"
 		"end\n"
@@ -476,8 +476,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_INSPECT] = {
 		"inspect",
-		"636865d0b0564c5f8cadf0aed0f530d3ac01e217",
-		4470,
+		"9c04a8b209f829d1497b31dd88f3142136b9ec84",
+		4490,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -526,7 +526,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local records = ARGV[#ARGV] == 'details' and table.remove(ARGV) and {}\n"
 		"local function add_record(token, weight, stamp)\n"
-		"if records then\n"
+		"if records and #records < 1000 then\n"
 		"local function helper_key(kind)\n"
 		"local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')\n"
 		"return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')\n"
@@ -2713,8 +2713,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RELEASE] = {
 		"release",
-		"cd3c017d8124e4a020b31666f245ca2d1d36f1d1",
-		2478,
+		"796a8153a3185ad494157cf3f2457ae0b72dd2bd",
+		2689,
 		"local ours = redis.call('GET', KEYS[1]) == ARGV[1]\n"
 		"local fence = ARGV[2] or ''\n"
 		"if ours and fence ~= '' then\n"
@@ -2722,14 +2722,21 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]\n"
 		"or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))\n"
 		"end\n"
+		"local alone = ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0)\n"
 		"if ours and ARGV[4] then\n"
+		"local key = KEYS[2] and #KEYS[2] == #KEYS[1] + 18 and '{' .. KEYS[1] .. '}:redislock:details'\n"
+		"if not key then\n"
 		"local function helper_key(kind)\n"
 		"local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')\n"
 		"return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')\n"
 		"end\n"
-		"redis.pcall('DEL', helper_key('details'))\n"
+		"key = helper_key('details')\n"
 		"end\n"
-		"if ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0) then\n"
+		"if tonumber(redis.pcall('DEL', key, alone and KEYS[1] or key)) and alone then\n"
+		"return 1\n"
+		"end\n"
+		"end\n"
+		"if alone then\n"
 		"redis.call('DEL', KEYS[1])\n"
 		"return 1\n"
 		"end\n"

@@ -35,16 +35,17 @@ $mutex = [
 same($mutex, $shape('RedisLock\Mutex'), 'RedisLock\Mutex');
 $guarded = [...str_replace('): mixed', ', float $grace = 0.0): mixed', $mutex),
 	'assertHeld(): void', 'checkpoint(bool $inDestructor = false): void', 'wasInterrupted(): bool'];
+$guarded = preg_replace('/^(release|synchronized)\(.*\K\)/', ', float $minHold = 0.0)', $guarded);
 sort($guarded);
 same($guarded, $shape('RedisLock\GuardedMutex'), 'RedisLock\GuardedMutex');
 foreach (['RedisLock' => 'ReadWriteMutex', 'RedisLock\Semaphore' => 'CountingSemaphore', 'RedisLock\LockSet' => 'MutexSet'] as $class => $name) {
 	$methods = array_values(preg_grep('/^(__construct|metrics|stats|setScheduler)/', $shape($class), PREG_GREP_INVERT));
 	same([true, $methods], [is_a($class, "RedisLock\\$name", true), $shape("RedisLock\\$name")], "$name has all of $class");
 }
-$lock = ['__construct(string $name, float $ttl = 30.0, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0)', ...$guarded,
+$lock = ['__construct(string $name, float $ttl = 30.0, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = NULL)', ...$guarded,
 	'acquireRead(float $wait = 0.0): ?int', 'downgrade(): ?int', 'metrics(): string', 'stats(): array', 'upgrade(): ?int',
 	'setScheduler(?RedisLock\Scheduler $scheduler): void',
-	'synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0): mixed'];
+	'synchronizedRead(callable $callback, float $wait = 0.0, float $grace = 0.0, float $minHold = 0.0): mixed'];
 sort($lock);
 same($lock, $shape('RedisLock'), 'RedisLock');
 $factory = [
@@ -59,16 +60,16 @@ $client = [
 	'__construct(#[SensitiveParameter] array|string|null $servers = NULL, ?string $prefix = NULL, ?float $connectTimeout = NULL, ?float $timeout = NULL, ?float $retryFor = NULL, ?bool $persistent = NULL, #[SensitiveParameter] ?callable $login = NULL)',
 	'forceRelease(string $name): bool',
 	'initializeQuorum(): void',
-	'inspect(string $name): array',
-	'lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0): RedisLock',
-	'locks(array $names, float $ttl = 30.0, float $renewFor = 0.0): RedisLock\LockSet',
+	'inspect(string $name, bool $details = false): array',
+	'lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = NULL): RedisLock',
+	'locks(array $names, float $ttl = 30.0, float $renewFor = 0.0, string|false|null $label = NULL): RedisLock\LockSet',
 	'release(string $name, #[SensitiveParameter] string $token): bool',
 	'renew(string $name, #[SensitiveParameter] string $token, float $ttl): bool',
-	'semaphore(string $name, int $limit, float $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float $renewFor = 0.0): RedisLock\Semaphore',
+	'semaphore(string $name, int $limit, float $ttl = 30.0, int $weight = 1, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = NULL): RedisLock\Semaphore',
 ];
 same($client, $shape('RedisLock\Client'), 'RedisLock\Client');
 $semaphore = [
-	'__construct(string $name, int $limit, float $ttl = 30.0, int $weight = 1, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0)',
+	'__construct(string $name, int $limit, float $ttl = 30.0, int $weight = 1, ?RedisLock\Client $client = NULL, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = NULL)',
 	...$guarded,
 ];
 same($semaphore, $shape('RedisLock\Semaphore'), 'RedisLock\Semaphore');
