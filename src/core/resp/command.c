@@ -16,22 +16,12 @@ unsigned rl_script_bit(const rl_script *script)
 }
 
 /* Writes the number's decimal digits and returns how many; not terminated. */
-static size_t write_number(char *to, int64_t number)
+static size_t write_long_number(char *to, int64_t number)
 {
 	char reversed[RL_NUMBER_SIZE];
 	uint64_t rest = number < 0 ? -(uint64_t) number : (uint64_t) number;
 	size_t digits = 0, length = 0;
 
-	/* Nearly all of them are the lengths of short texts, and this is most of the work of writing a command. */
-	if (number >= 0 && number < 10) {
-		to[0] = (char) ('0' + number);
-		return 1;
-	}
-	if (number >= 10 && number < 100) {
-		to[0] = (char) ('0' + number / 10);
-		to[1] = (char) ('0' + number % 10);
-		return 2;
-	}
 	do {
 		reversed[digits++] = (char) ('0' + rest % 10);
 		rest /= 10;
@@ -43,6 +33,21 @@ static size_t write_number(char *to, int64_t number)
 		to[length++] = reversed[--digits];
 	}
 	return length;
+}
+
+static inline size_t write_number(char *to, int64_t number)
+{
+	/* Nearly all of them are the lengths of short texts, and this is most of the work of writing a command. */
+	if (number >= 0 && number < 10) {
+		to[0] = (char) ('0' + number);
+		return 1;
+	}
+	if (number >= 10 && number < 100) {
+		to[0] = (char) ('0' + number / 10);
+		to[1] = (char) ('0' + number % 10);
+		return 2;
+	}
+	return write_long_number(to, number);
 }
 
 void rl_command_init_script(rl_command *command, rl_script_id id)
@@ -87,7 +92,7 @@ void rl_command_add_number(rl_command *command, int64_t number)
 	rl_command_add(command, rl_slice_make(text, write_number(text, number)));
 }
 
-static char *write_header(char *to, char kind, size_t count)
+static inline char *write_header(char *to, char kind, size_t count)
 {
 	*to++ = kind;
 	to += write_number(to, (int64_t) count);
@@ -96,7 +101,7 @@ static char *write_header(char *to, char kind, size_t count)
 	return to;
 }
 
-static char *write_bulk(char *to, const char *data, size_t length)
+static inline char *write_bulk(char *to, const char *data, size_t length)
 {
 	to = write_header(to, '$', length);
 	memcpy(to, data, length);
