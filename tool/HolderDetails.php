@@ -45,7 +45,8 @@ final class HolderDetails
 	/** For a column of a table. */
 	public function summary(): string
 	{
-		return rtrim(Text::printable($this->host) . " pid $this->pid, {$this->age()}  " . Text::printable($this->label));
+		$host = Text::printable($this->host);
+		return rtrim("$host pid $this->pid, {$this->age()}  " . Text::printable($this->label));
 	}
 
 	/** @return list<string> for `inspect` */

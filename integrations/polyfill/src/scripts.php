@@ -99,11 +99,11 @@ end
 local function details_key(token, weight)
 return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
 end
-local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local function read_details(token, weight, stamp)
 local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
-local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+local function write_details(token, weight, stamp, record, lease)
 if not record then
 redis.pcall('DEL', details_key(token, weight))
 return
@@ -212,11 +212,11 @@ end
 local function details_key(token, weight)
 return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
 end
-local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local function read_details(token, weight, stamp)
 local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
-local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+local function write_details(token, weight, stamp, record, lease)
 if not record then
 redis.pcall('DEL', details_key(token, weight))
 return
@@ -491,11 +491,11 @@ end
 local function details_key(token, weight)
 return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
 end
-local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local function read_details(token, weight, stamp)
 local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
-local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+local function write_details(token, weight, stamp, record, lease)
 if not record then
 redis.pcall('DEL', details_key(token, weight))
 return
@@ -677,11 +677,11 @@ end
 local function details_key(token, weight)
 return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
 end
-local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local function read_details(token, weight, stamp)
 local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
-local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+local function write_details(token, weight, stamp, record, lease)
 if not record then
 redis.pcall('DEL', details_key(token, weight))
 return
@@ -994,11 +994,11 @@ end
 local function details_key(token, weight)
 return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
 end
-local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local function read_details(token, weight, stamp)
 local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
-local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+local function write_details(token, weight, stamp, record, lease)
 if not record then
 redis.pcall('DEL', details_key(token, weight))
 return
@@ -1798,11 +1798,11 @@ end
 local function details_key(token, weight)
 return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
 end
-local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local function read_details(token, weight, stamp)
 local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
-local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+local function write_details(token, weight, stamp, record, lease)
 if not record then
 redis.pcall('DEL', details_key(token, weight))
 return
@@ -2165,11 +2165,11 @@ end
 local function details_key(token, weight)
 return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')
 end
-local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local function read_details(token, weight, stamp)
 local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
-local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+local function write_details(token, weight, stamp, record, lease)
 if not record then
 redis.pcall('DEL', details_key(token, weight))
 return

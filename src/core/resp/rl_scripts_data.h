@@ -31,8 +31,8 @@ typedef enum rl_script_id {
 static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	[RL_SCRIPT_ACQUIRE] = {
 		"acquire",
-		"689c3218fc38f96d98c73d2c3f663295e0acf648",
-		5790,
+		"d70031b8d8f801b19c3ceb75840df29faa172b1c",
+		5742,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -130,11 +130,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -221,8 +221,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_ATTACH] = {
 		"attach",
-		"5806c53cf5ae745675024606d7841e60860f7bdf",
-		4083,
+		"000d08924100b6139c3c48b574bddee6024290d2",
+		4035,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -246,11 +246,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -476,8 +476,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_INSPECT] = {
 		"inspect",
-		"9c04a8b209f829d1497b31dd88f3142136b9ec84",
-		4490,
+		"5d297cc7eed11640e3dd777b77235763cd2eb0d9",
+		4442,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -534,11 +534,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -612,8 +612,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_ACQUIRE] = {
 		"permit_acquire",
-		"fa6b411cd10df1e5cb8e5bbb2493b14b25591250",
-		14105,
+		"23b5cdf6e4dc040d058bc5cad45bb1b90c13ddbd",
+		14057,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -726,11 +726,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -1022,8 +1022,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_HOLD] = {
 		"permit_hold",
-		"52a4adf05dcc6d2a63255f05aed847fe6ff779ed",
-		3301,
+		"667da01514376819d1fe9df277b0ec52198f9724",
+		3253,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -1046,11 +1046,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -1774,8 +1774,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_RENEW] = {
 		"permit_renew",
-		"39806743cbca486af52601c1678e4d54ebae8801",
-		3573,
+		"560af9dbbd4e70fc0b2b6b6ba11b3e93a0ee49c8",
+		3525,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -1859,11 +1859,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -1879,8 +1879,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_TURN] = {
 		"permit_turn",
-		"4ed78a0ae94de56848bd54699ed0dd987b1c9c7b",
-		13397,
+		"9df83f081c970dcca03794e7882a1ae8c20d926d",
+		13349,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -2229,11 +2229,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -2344,8 +2344,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_QUORUM_ACQUIRE] = {
 		"quorum_acquire",
-		"e8e5d464ef20f449f1a4146ca87df4e6d2523656",
-		3629,
+		"aa425e6634f952232397014bb8cdc404ba7f226f",
+		3581,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -2439,11 +2439,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -2459,8 +2459,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_QUORUM_ATTACH] = {
 		"quorum_attach",
-		"c1b2471b0ab4c59d79cc7b4623fcbc6cfcf39f3e",
-		3677,
+		"6ebced4c970a7f9eedfdf1289f4b9259e9fb09ea",
+		3629,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -2479,11 +2479,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"
@@ -2623,8 +2623,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RAISE] = {
 		"raise",
-		"0e1394c05e4a45b9acb29dfb7f72897b92cecf59",
-		3098,
+		"a6db1e45be181e13619daf2e381e191bb5ae8986",
+		3050,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -2693,11 +2693,11 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"local function details_key(token, weight)\n"
 		"return helper_key(weight > 0 and 'details.' .. string.sub(token, 1, 12) or 'details')\n"
 		"end\n"
-		"local function read_details(token, weight, stamp) -- luacheck: ignore 211\n"
+		"local function read_details(token, weight, stamp)\n"
 		"local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\\n'\n"
 		"return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)\n"
 		"end\n"
-		"local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211\n"
+		"local function write_details(token, weight, stamp, record, lease)\n"
 		"if not record then\n"
 		"redis.pcall('DEL', details_key(token, weight))\n"
 		"return\n"

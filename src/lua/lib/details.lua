@@ -2,13 +2,13 @@
 -- lock, or the end of a permit's lease. So a later holder with the same token does not inherit them.
 --include lib/details_key.lua
 
-local function read_details(token, weight, stamp) -- luacheck: ignore 211
+local function read_details(token, weight, stamp)
 	local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 	return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
 
 -- Without a record, deletes what an earlier holder left. Needs the fence key in KEYS[2] if the weight is 0.
-local function write_details(token, weight, stamp, record, lease) -- luacheck: ignore 211
+local function write_details(token, weight, stamp, record, lease)
 	if not record then
 		redis.pcall('DEL', details_key(token, weight))
 		return

@@ -93,7 +93,11 @@ function check_holder(Worker $old, Worker $new, array $kinds, string $what): voi
 	}
 	$label = '(($seen = $client->inspect("c", true))["holders"][0] ?? $seen)["details"]["label"] ?? null';
 	$again = ' && $lock->acquire(60.0, "same")';
-	$takeovers = ['$client->release("c", "same")' . $again, '$client->forceRelease("c")' . $again, '$lock->attach("same")'];
+	$takeovers = [
+		'$client->release("c", "same")' . $again,
+		'$client->forceRelease("c")' . $again,
+		'$lock->attach("same")',
+	];
 	$cases = array_map(fn ($takeover) => [$takeover, ''], $takeovers);
 	in_array('reader', $kinds, true) && $cases[] = [$takeovers[1], ' && $lock->downgrade()'];
 	foreach ($cases as [$takeover, $then]) {
