@@ -24,6 +24,14 @@ same(0, tool(['run', '--at-least', '600', 'cron', 'true', __FILE__, 's3cret'])['
 same(substr('true ' . __FILE__, 0, 200), tool_json(['ls', 'cron'])[0]['details']['label'], 'a script is named');
 same(64, tool(['run', '--at-least', 'soon', 'cron', 'true'])['status'], 'not a number');
 
+$lock = client()->lock('watched', 600.0);
+$lock->acquire();
+$watch = new Tool(['watch', '--json', 'watched']);
+$watch->line();
+$lock->release(minHold: 300.0);
+same('finished', json_decode($watch->line())->event, 'watch does not take a hold for a new holder');
+unset($watch);
+
 $label = "report\e]0;x\x07\n\xff";
 $running = new Tool(['run', '--ttl', '600', '--label', $label, 'job', 'sh', '-c', 'echo up; cat']);
 $running->line();
@@ -42,4 +50,4 @@ same(false, isset(tool_json(['ls', 'job'])[0]['details']), 'a later holder with 
 same(0, $running->end()['status'], 'the command ends');
 done();
 --EXPECT--
-40 checks passed
+41 checks passed
