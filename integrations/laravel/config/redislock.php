@@ -17,6 +17,13 @@ return [
 	'forever' => (int) env('REDISLOCK_FOREVER', 86400),
 
 	/*
+	 * A short lease in seconds, such as 30, for scheduled tasks with withoutOverlapping(), the middleware WithoutOverlapping
+	 * and isolated commands. It renews itself while the task lives, up to the task's own expiry, so a killed task blocks
+	 * others only this long. A longer Redis outage can let a second run start. Null: they lock for their whole expiry.
+	 */
+	'task_lease' => env('REDISLOCK_TASK_LEASE'),
+
+	/*
 	 * False saves a round trip: get() and block() with a callback, funnels and WithoutOverlapping do not wait for Redis to
 	 * confirm the release. The next process may then find the lock still held, and a failed release goes unreported.
 	 */

@@ -18,13 +18,27 @@ final class ArrayLock extends BaseLock
 
 	private ?int $fence = null;
 
+	private Carbon $acquiredAt;
+
 	public function acquire(): bool
 	{
 		if (!parent::acquire()) {
 			return false;
 		}
+		$this->acquiredAt = Carbon::now();
 		$this->fence = self::$lastFence = max(self::$lastFence + 1, (int) (microtime(true) * 1e6));
 		return true;
+	}
+
+	/** Gives up the lock, but keeps others out until $minHold seconds after its acquisition. */
+	public function releaseAfter(float $minHold): bool
+	{
+		$end = $this->acquiredAt->copy()->addMilliseconds((int) ceil($minHold * 1000));
+		$released = $this->release();
+		if ($released && $minHold > 0 && $end->isFuture()) {
+			$this->store->locks[$this->name] = ['owner' => "minhold:$this->owner", 'expiresAt' => $end];
+		}
+		return $released;
 	}
 
 	/** As Lock::refresh(). That of Laravel came with a version of Laravel 12. */

@@ -3,6 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
+use Illuminate\Queue\Middleware\WithoutOverlapping;
+
 /**
  * Tells which part of Laravel is calling, where the framework offers no event or extension point that says so.
  *
@@ -23,6 +25,19 @@ final class CallStack
 			$object = $frame['object'] ?? null;
 			if ($frame['function'] === $method && $object instanceof $class) {
 				return $object;
+			}
+		}
+		return null;
+	}
+
+	/** @return object|null the job, if Laravel's WithoutOverlapping itself is calling the store, and not code under it */
+	public static function overlappingJob(int $depth): ?object
+	{
+		foreach (array_slice(debug_backtrace(0, $depth), 2) as $frame) {
+			$class = $frame['class'] ?? '';
+			if (!str_starts_with($class, 'Illuminate\\Cache\\')) {
+				$job = $class === WithoutOverlapping::class ? $frame['args'][0] ?? null : null;
+				return is_object($job) ? $job : null;
 			}
 		}
 		return null;

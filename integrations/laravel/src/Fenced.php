@@ -14,6 +14,7 @@ use Illuminate\Support\InteractsWithTime;
 use InvalidArgumentException;
 use LogicException;
 use RedisLock\FailureException;
+use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Loss\Attempt;
 use RedisLock\Laravel\Loss\Checkpoints;
 use RedisLock\LostException;
@@ -47,6 +48,12 @@ final class Fenced
 
 	/** Unset by default, so that workers on 1.0.0 can unserialize the middleware without a deprecation. */
 	private float $grace;
+
+	/** Unset by default, as $grace. */
+	private int $requeueFor;
+
+	/** Unset by default, as $grace. */
+	private float $minHold;
 
 	private bool $release = true;
 
@@ -112,6 +119,31 @@ final class Fenced
 	}
 
 	/**
+	 * For this long after the job first finds the lock held, going back to the queue uses none of its tries. It needs a
+	 * redis or database queue.
+	 *
+	 * @return $this
+	 */
+	public function requeueFor(DateInterval|int $seconds): static
+	{
+		$this->requeueFor = (int) self::valid('The time to requeue', $this->secondsUntil($seconds), 1, Extension::MAX_TTL);
+		$this->release = true;
+		return $this;
+	}
+
+	/**
+	 * After the job has succeeded, the lock stays taken until this long after its acquisition. With dontRelease(), jobs
+	 * that come within that time are dropped. A job that fails or releases itself frees the lock at once.
+	 *
+	 * @return $this
+	 */
+	public function holdAtLeast(DateInterval|int|float $seconds): static
+	{
+		$this->minHold = self::valid('The minimum hold', is_float($seconds) ? $seconds : $this->secondsUntil($seconds), 0, Extension::MAX_TTL);
+		return $this;
+	}
+
+	/**
 	 * The job is dropped if the lock is not to be had.
 	 *
 	 * @return $this
@@ -162,6 +194,8 @@ final class Fenced
 	 */
 	public function handle(object $job, Closure $next): mixed
 	{
+		// Before the lock, so that an unsupported queue shows in the first job, and not only under load.
+		$contention = isset($this->requeueFor) && $this->release ? Contention::of($job->job ?? null, $this->requeueFor) : null;
 		$timeout = ($job->job ?? null) instanceof Job ? $job->job->timeout() ?? Fences::$workerTimeout : 0;
 		self::warnOfSecondWorker($job);
 		$renews = Extension::renews();
@@ -177,22 +211,30 @@ final class Fenced
 		// A job that has lost its lock must not wait for the lock of a job that it runs.
 		Checkpoints::reach();
 		try {
-			$lock = app(LockStores::class)->fenced($this->store, $this->name, $lease, $renewFor, $this->limit);
+			$lock = app(LockStores::class)->fenced($this->store, $this->name, $lease, $renewFor, $this->limit, Holder::labelOf($job));
 		} catch (ValueError $problem) {
 			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);
+		}
+		if (isset($this->minHold) && !$lock instanceof GuardedMutex && !$lock instanceof LocalFence) {
+			throw new LogicException('holdAtLeast() needs version 1.1 of the extension or the polyfill');
 		}
 		Fences::add($job, $this->name, $lock);
 		try {
 			if ($lock->acquire($wait) === null) {
-				$this->release && $this->giveJobBack($job);
+				$lock instanceof LocalFence || $this->logContention($job);
+				$this->release && $this->giveJobBack($job, $contention);
 				return null;
 			}
 			$start = hrtime(true);
 			$attempt = new Attempt($lock, $this->name);
+			$minHold = 0.0;
 			try {
-				return $attempt->run($job, $next, $grace, $renews && config('redislock.login') !== null ? min($lease, 60) : INF);
+				$result = $attempt->run($job, $next, $grace, $renews && config('redislock.login') !== null ? min($lease, 60) : INF);
+				$unfinished = ($job->job ?? null) instanceof Job && ($job->job->hasFailed() || $job->job->isReleased());
+				$minHold = $unfinished || $attempt->stopped ? 0.0 : $this->minHold ?? 0.0;
+				return $result;
 			} finally {
-				Fences::giveBack($lock, $this->name, $lease, (hrtime(true) - $start) / 1e9, $attempt->stopped);
+				Fences::giveBack($lock, $this->name, $lease, (hrtime(true) - $start) / 1e9, $attempt->stopped, $minHold);
 			}
 		} finally {
 			Fences::remove($job, $this->name);
@@ -232,7 +274,17 @@ final class Fenced
 		));
 	}
 
-	private function giveJobBack(object $job): void
+	private function logContention(object $job): void
+	{
+		$client = app(LockStores::class)->get($this->store)->client();
+		Log::info('A job found its lock held', [
+			'job' => Holder::labelOf($job),
+			'lock' => $this->name,
+			'holder' => Holder::find($client, $this->limit === null ? $this->name : "$this->name:semaphore"),
+		]);
+	}
+
+	private function giveJobBack(object $job, ?Contention $contention): void
 	{
 		if (!method_exists($job, 'release') || !method_exists($job, 'attempts')) {
 			throw new LogicException(sprintf('%s needs the trait InteractsWithQueue, or it cannot go back to the queue when somebody else has the lock', $job::class));
@@ -247,9 +299,10 @@ final class Fenced
 			));
 		}
 		[$first, $most] = $this->releaseAfter ?? self::validDelays(array_values((array) config('redislock.fenced.release_after')), 'redislock.fenced.release_after: ');
-		$delay = (int) min($most, $first * 2 ** min(max($job->attempts(), 1) - 1, 30));
+		$delay = (int) min($most, $first * 2 ** min(max($job->attempts(), 1) - 1 + ($contention->refunds ?? 0), 30));
 		// Those who came together shall not come together again.
-		$job->release(random_int((int) ceil($delay / 2), $delay));
+		$delay = random_int((int) ceil($delay / 2), $delay);
+		$job->release($contention?->refund($delay) ?? $delay);
 	}
 
 	private static function validGrace(string $what, mixed $seconds): float

@@ -67,13 +67,15 @@ final class Fences
 	 * @param float $lease in seconds, as the job took it
 	 * @param float $worked the seconds for which the job has run under the lock
 	 * @param bool $told the job has failed because it lost the lock
+	 * @param float $minHold as for GuardedMutex::release()
 	 */
-	public static function giveBack(Mutex|LocalFence $lock, string $name, float $lease = 0, float $worked = 0, bool $told = false): void
+	public static function giveBack(Mutex|LocalFence $lock, string $name, float $lease = 0, float $worked = 0, bool $told = false, float $minHold = 0.0): void
 	{
 		try {
 			$inTime = $lock->isHeld();
 			$reason = !$inTime && !$told && (Extension::renews() || $worked < $lease) ? self::reasonOfLoss($lock) : null;
-			if (!$lock->release() && !$told) {
+			$released = $minHold > 0 ? $lock->release(minHold: $minHold) : $lock->release();
+			if (!$released && !$told) {
 				report(new LostException("The lock \"$name\" was lost before the job was done: " . ($inTime
 					? 'its lease had not expired, so somebody released it by force, or Redis lost it (see "redislock doctor")'
 					: $reason ?? sprintf('after %.1f s its lease of %s s was over, and it %s', $worked, $lease, Extension::renews()

@@ -39,9 +39,9 @@ final class LocalFence
 		return null;
 	}
 
-	public function release(bool $confirm = true): bool
+	public function release(bool $confirm = true, float $minHold = 0.0): bool
 	{
-		return (bool) $this->lock?->release();
+		return (bool) $this->lock?->releaseAfter($minHold);
 	}
 
 	public function renew(?float $seconds = null): bool

@@ -50,6 +50,8 @@ final class Lock extends BaseLock
 		private readonly LiveLocks $liveLocks,
 		private readonly bool $confirmRelease = true,
 		private readonly string $cachePrefix = '',
+		private readonly ?float $taskLease = null,
+		private readonly ?string $label = null,
 	) {
 		if ($owner === '') {
 			throw new InvalidArgumentException('The owner of a lock must not be empty');
@@ -69,6 +71,19 @@ final class Lock extends BaseLock
 		$this->liveLocks->addFunnel($this->mutex);
 		$permit === null || $this->liveLocks->addFunnel($permit);
 		return $this;
+	}
+
+	/**
+	 * @internal
+	 * @return array{lease: float, renewFor: float}|null null: the lease does not renew itself
+	 */
+	public function renewal(): ?array
+	{
+		if ($this->taskLease === null) {
+			return null;
+		}
+		$expiry = min($this->lease($this->seconds), \RedisLock::MAX_TTL);
+		return $this->taskLease < $expiry ? ['lease' => $this->taskLease, 'renewFor' => $expiry] : null;
 	}
 
 	/** @return bool false: somebody has it, this object included */
@@ -110,6 +125,9 @@ final class Lock extends BaseLock
 		if ($this->taken) {
 			$released = $this->mutex->release(confirm: $this->confirmRelease || !$this->liveLocks->ignoresAnswer($this->name));
 			$this->permit?->release();
+			if (!$released && $this->renewal() !== null) {
+				Tasks\TaskLease::logLoss($this->name, (string) $this->label);
+			}
 			return $released;
 		}
 		return $this->chosen !== null && $this->asOwner($this->chosen, $this->client->release(...));
@@ -242,7 +260,8 @@ final class Lock extends BaseLock
 		$this->owner = $mutex->token() ?? $this->owner;
 		$complete = false;
 		try {
-			$complete = $this->extend($this->owner, $this->seconds) && ($this->permit === null || $this->permit->acquire() !== null);
+			$complete = ($this->renewal() !== null || $this->extend($this->owner, $this->seconds))
+				&& ($this->permit === null || $this->permit->acquire() !== null);
 		} finally {
 			$complete || $mutex->release();
 		}
@@ -338,6 +357,9 @@ final class Lock extends BaseLock
 	private function make(): \RedisLock
 	{
 		try {
+			if (($renewal = $this->renewal()) !== null) {
+				return $this->client->lock($this->name, $renewal['lease'], false, $renewal['renewFor'], ...Holder::argument($this->client, $this->label));
+			}
 			return $this->client->lock($this->name, min($this->lease($this->seconds), \RedisLock::MAX_TTL), autoRelease: false);
 		} catch (ValueError $problem) {
 			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);

@@ -59,17 +59,28 @@ final class LockConnection
 		$retention = $fences ? false : ini_set('redislock.fence_retention', '0');
 		try {
 			return $this->clients[$key] = new Client(
-				$this->servers ?? $this->settings()->dsn($login !== null),
-				$prefix,
-				$this->seconds('connect_timeout'),
-				$this->seconds('timeout'),
-				$this->seconds('retry_for'),
-				$config->get('redislock.persistent'),
-				$login === null ? null : fn () => $this->app->call($login),
+				...$this->clientArguments($cachePrefix, $login !== null),
+				retryFor: $this->seconds('retry_for'),
+				persistent: $config->get('redislock.persistent'),
+				login: $login === null ? null : fn () => $this->app->call($login),
 			);
 		} finally {
 			$retention === false || ini_set('redislock.fence_retention', $retention);
 		}
+	}
+
+	/**
+	 * @internal
+	 * @return array{string|list<string>, string, ?float, ?float} the first arguments of Client, password included
+	 */
+	public function clientArguments(string $cachePrefix, bool $login = false): array
+	{
+		return [
+			$this->servers ?? $this->settings()->dsn($login),
+			$this->prefix($cachePrefix),
+			$this->seconds('connect_timeout'),
+			$this->seconds('timeout'),
+		];
 	}
 
 	/** @return array<string, string> what tells the command-line tool where the locks are. It holds the password. */
@@ -128,7 +139,10 @@ final class LockConnection
 	public function extend(string $key, string $token, float $seconds): bool
 	{
 		return (bool) $this->app->make('redis')->connection($this->name)->eval(
-			"if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end redis.call('EXPIRE', KEYS[1], ARGV[2], 'GT') return 1",
+			// Redis 6 has no EXPIRE GT, and can be configured to refuse a write after PTTL unless effects are replicated.
+			'if not redis.REDIS_VERSION and redis.replicate_commands then redis.replicate_commands() end'
+				. " if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end local left = redis.call('PTTL', KEYS[1])"
+				. " if left >= 0 and left < ARGV[2] * 1000 then redis.call('EXPIRE', KEYS[1], ARGV[2]) end return 1",
 			1,
 			$key,
 			$token,

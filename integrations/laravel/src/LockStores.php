@@ -36,6 +36,7 @@ final class LockStores
 			$this->app->make(LiveLocks::class),
 			self::confirmRelease($config['confirm_release'] ?? $settings->get('redislock.confirm_release') ?? true),
 			in_array('failover', array_column((array) $settings->get('cache.stores'), 'driver'), true),
+			Tasks\TaskLease::isOn(),
 		);
 		return $store;
 	}
@@ -54,7 +55,7 @@ final class LockStores
 	 * @param string|null $name a cache store, as in get()
 	 * @param int|null $limit how many may hold it at the same time; null: a lock
 	 */
-	public function fenced(?string $name, string $lock, float $lease, float $renewFor = 0.0, ?int $limit = null): Mutex|LocalFence
+	public function fenced(?string $name, string $lock, float $lease, float $renewFor = 0.0, ?int $limit = null, ?string $label = null): Mutex|LocalFence
 	{
 		if ($this->app->runningUnitTests()) {
 			$store = $this->repository($name)->getStore();
@@ -63,9 +64,10 @@ final class LockStores
 			}
 		}
 		$store = $this->get($name);
+		$client = $store->client();
 		return $limit === null
-			? $store->client()->lock($lock, $lease, renewFor: $renewFor)
-			: $store->semaphore($lock, $limit, $lease, $renewFor);
+			? $client->lock($lock, $lease, ...Holder::argument($client, $label), renewFor: $renewFor)
+			: $store->semaphore($lock, $limit, $lease, $renewFor, $label);
 	}
 
 	private function repository(?string $name): Repository

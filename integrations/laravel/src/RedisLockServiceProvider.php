@@ -5,6 +5,9 @@ namespace RedisLock\Laravel;
 
 use Illuminate\Cache\CacheManager;
 use Illuminate\Cache\Repository as BaseRepository;
+use Illuminate\Console\CacheCommandMutex;
+use Illuminate\Console\Events\ScheduledTaskFinished;
+use Illuminate\Console\Scheduling\CacheEventMutex;
 use Illuminate\Contracts\Events\Dispatcher;
 use Illuminate\Contracts\Foundation\Application;
 use Illuminate\Queue\Events\JobExceptionOccurred;
@@ -12,6 +15,7 @@ use Illuminate\Queue\Events\JobFailed;
 use Illuminate\Queue\Events\JobProcessed;
 use Illuminate\Queue\Events\JobProcessing;
 use Illuminate\Queue\Events\JobQueueing;
+use Illuminate\Queue\Events\JobRetryRequested;
 use Illuminate\Queue\Events\JobTimedOut;
 use Illuminate\Queue\Events\WorkerStarting;
 use Illuminate\Queue\Queue;
@@ -31,6 +35,11 @@ final class RedisLockServiceProvider extends ServiceProvider
 		$this->app->singleton(UniqueJobs::class);
 		$this->app->singleton(LiveLocks::class);
 		$this->app->singleton(LockStores::class);
+		$this->app->singleton(Tasks\TaskLease::class);
+		// Laravel makes these classes unless the application has bound a mutex of its own.
+		foreach ([CacheEventMutex::class => Tasks\EventMutex::class, CacheCommandMutex::class => Tasks\CommandMutex::class] as $stock => $renewing) {
+			$this->app->bindIf($stock, static fn ($app) => $app->build(Tasks\TaskLease::isOn() ? $renewing : $stock));
+		}
 		// Those who ask for them get the client of the store that has the locks.
 		$this->app->bindIf(Client::class, static fn (Application $app) => $app->make(LockStores::class)->get()->client());
 		$this->app->bindIf(MutexFactory::class, Client::class);
@@ -65,6 +74,12 @@ final class RedisLockServiceProvider extends ServiceProvider
 		$events->listen(JobProcessed::class, static fn (JobProcessed $event) => app(UniqueJobs::class)->end($event->job));
 		$events->listen(JobExceptionOccurred::class, static fn (JobExceptionOccurred $event) => app(UniqueJobs::class)->exception($event->job));
 		$events->listen(JobFailed::class, static fn (JobFailed $event) => app(UniqueJobs::class)->failed($event->job));
+		$events->listen(JobRetryRequested::class, static fn (JobRetryRequested $event) => Contention::reset($event));
+		$events->listen(ScheduledTaskFinished::class, static function (ScheduledTaskFinished $event): void {
+			if ($event->task->withoutOverlapping && $event->task->mutex instanceof Tasks\EventMutex) {
+				$event->task->mutex->detach($event->task);
+			}
+		});
 		$events->listen(JobTimedOut::class, static function (): void {
 			if (!(Worker::$killOnTimeout ?? true)) {
 				// Laravel 13 throws into the job instead. The job may catch that and go on, so it keeps its locks.

@@ -9,6 +9,7 @@ use Illuminate\Cache\RedisStore;
 use Illuminate\Support\Str;
 use RedisLock\Client;
 use RedisLock\Laravel\Loss\Checkpoints;
+use RedisLock\Laravel\Tasks\TaskLease;
 use RedisLock\Mutex;
 use RedisLock\Semaphore;
 
@@ -33,9 +34,12 @@ final class Store extends RedisStore
 
 	private bool $inFailover;
 
+	private bool $renewsTasks;
+
 	/** @internal */
-	public function setLocks(LockConnection $locks, float $forever, UniqueJobs $uniqueJobs, LiveLocks $liveLocks, bool $confirmRelease = true, bool $inFailover = false): void
+	public function setLocks(LockConnection $locks, float $forever, UniqueJobs $uniqueJobs, LiveLocks $liveLocks, bool $confirmRelease = true, bool $inFailover = false, bool $renewsTasks = false): void
 	{
+		$this->renewsTasks = $renewsTasks;
 		$this->confirmRelease = $confirmRelease;
 		$this->inFailover = $inFailover;
 		$this->locks = $locks;
@@ -56,6 +60,9 @@ final class Store extends RedisStore
 			// The failover store moves on only if this method throws, as Laravel's does when phpredis cannot connect.
 			$this->lockConnection();
 		}
+		if ($this->renewsTasks && ($job = CallStack::overlappingJob(self::WRAPPER_DEPTH)) !== null) {
+			return $this->taskLock($name, $seconds, Holder::labelOf($job));
+		}
 		// memo(), tags() and the failover store use Laravel's own funnel, which only asks this store for its slot locks.
 		$funnel = $owner === null ? null : CallStack::find(ConcurrencyLimiter::class, 'acquire', self::WRAPPER_DEPTH);
 		$lock = new Lock(
@@ -71,6 +78,34 @@ final class Store extends RedisStore
 			$this->getPrefix(),
 		);
 		return $funnel === null ? $lock : $lock->asFunnelSlot(FunnelLimiter::permitFor($funnel, $this));
+	}
+
+	/** @internal A lock that renews the lease of redislock.task_lease while the object lives, for $expiry seconds at most. */
+	public function taskLock(string $name, mixed $expiry, string $label): Lock
+	{
+		return new Lock(
+			$this->client(),
+			$name,
+			$expiry,
+			null,
+			$this->forever,
+			$this->locks,
+			$this->uniqueJobs,
+			$this->liveLocks,
+			$this->confirmRelease,
+			$this->getPrefix(),
+			app(TaskLease::class)->seconds(),
+			$label,
+		);
+	}
+
+	/**
+	 * @internal
+	 * @return list<mixed> see LockConnection::clientArguments()
+	 */
+	public function clientArguments(): array
+	{
+		return $this->locks->clientArguments($this->getPrefix());
 	}
 
 	/**
@@ -113,9 +148,10 @@ final class Store extends RedisStore
 	 *
 	 * @param float $lease in seconds; 0: the setting redislock.forever
 	 */
-	public function semaphore(string $name, int $limit, float $lease, float $renewFor = 0.0): Semaphore
+	public function semaphore(string $name, int $limit, float $lease, float $renewFor = 0.0, ?string $label = null): Semaphore
 	{
-		return $this->locks->client($this->getPrefix(), false)->semaphore("$name:semaphore", $limit, $lease == 0 ? $this->forever : $lease, renewFor: $renewFor);
+		$client = $this->locks->client($this->getPrefix(), false);
+		return $client->semaphore("$name:semaphore", $limit, $lease == 0 ? $this->forever : $lease, ...Holder::argument($client, $label), renewFor: $renewFor);
 	}
 
 	/** @internal One of the numbered locks of Laravel's funnel. It is released if the process exits. */

@@ -110,6 +110,17 @@ final class DocsTest extends TestCase
 				echo ', ', ceil(app(RedisLock\Client::class)->inspect('killed')['remaining']), ' s';
 			});
 			CODE));
+		$this->assertSame('24 hours', $this->evaluate(<<<'CODE'
+			(new Illuminate\Queue\Middleware\WithoutOverlapping('a'))->shared()->handle(new stdClass(), function () {
+				echo round(app(RedisLock\Client::class)->inspect('laravel-queue-overlap:a')['remaining'] / 3600), ' hours';
+			});
+			CODE));
+		$this->assertStringContainsString('the polyfill cannot renew', (string) file_get_contents("$this->folder/storage/logs/laravel.log"));
+		$this->assertSame('once', $this->evaluate(<<<'CODE'
+			foreach ([1, 2, 3] as $start) {
+				echo (new RedisLock\Laravel\Fenced('once'))->holdAtLeast(600)->dontRelease()->handle(new stdClass(), fn () => 'once');
+			}
+			CODE));
 		$this->assertSame('stopped at a query', $this->evaluate(<<<'CODE'
 			try {
 				(new RedisLock\Laravel\Fenced('lost'))->expireAfter(1)->handle(new stdClass(), function () {
@@ -178,6 +189,10 @@ final class DocsTest extends TestCase
 	private function configureEnvironment(string $lines): string
 	{
 		foreach (explode("\n", trim($lines)) as $line) {
+			if (str_starts_with($line, 'REDISLOCK_')) {
+				file_put_contents("$this->folder/.env", "\n$line\n", FILE_APPEND);
+				continue;
+			}
 			$this->replace('.env', '/^' . preg_quote(strstr($line, '=', true)) . '=.*$/m', $line);
 		}
 		return 'environment';

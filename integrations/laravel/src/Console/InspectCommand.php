@@ -4,7 +4,9 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Console;
 
 use Illuminate\Console\Command;
+use RedisLock\Laravel\Holder;
 use RedisLock\Laravel\LockStores;
+use Symfony\Component\Console\Output\OutputInterface;
 use Throwable;
 
 /** Exit status: 0 there was an answer, 2 there was none. */
@@ -21,7 +23,7 @@ final class InspectCommand extends Command
 	{
 		try {
 			$store = $stores->get($this->option('store'));
-			$lock = $store->client()->inspect((string) $this->argument('name')) + ['prefix' => $store->lockPrefix()];
+			$lock = Holder::inspect($store->client(), (string) $this->argument('name')) + ['prefix' => $store->lockPrefix()];
 		} catch (Throwable $problem) {
 			// Also a missing extension or a wrong store. Laravel would end with 1.
 			$this->error($problem->getMessage());
@@ -30,15 +32,19 @@ final class InspectCommand extends Command
 		if ($this->option('json')) {
 			// JSON has no infinity. A lock without an end is held, and has no remaining time.
 			$lock['remaining'] = $lock['remaining'] === INF ? null : $lock['remaining'];
-			$this->line(json_encode($lock, JSON_THROW_ON_ERROR | JSON_INVALID_UTF8_SUBSTITUTE | JSON_PRESERVE_ZERO_FRACTION));
+			$this->output->writeln(json_encode($lock, JSON_THROW_ON_ERROR | JSON_INVALID_UTF8_SUBSTITUTE | JSON_PRESERVE_ZERO_FRACTION), OutputInterface::OUTPUT_RAW);
 			return self::SUCCESS;
 		}
 		$this->line(match (true) {
 			!$lock['held'] => 'free',
+			$lock['minHold'] ?? false => sprintf('in its minimum hold for %.1f more seconds', $lock['remaining']),
 			isset($lock['holders']) => sprintf('shared by %d for up to %.1f more seconds', count($lock['holders']), $lock['remaining']),
 			$lock['remaining'] === INF => "held by {$lock['token']}, without an end",
 			default => sprintf('held by %s for %.1f more seconds', $lock['token'], $lock['remaining']),
 		});
+		if (($holder = Holder::describe($lock)) !== null) {
+			$this->output->writeln("holder: $holder", OutputInterface::OUTPUT_RAW);
+		}
 		$this->line('last fence: ' . ($lock['fence'] ?? 'none'));
 		$this->line('waiting for it: ' . ($lock['waiters'] ? 'somebody' : 'nobody'));
 		$this->line("prefix for the command-line tool: --prefix=$lock[prefix]");

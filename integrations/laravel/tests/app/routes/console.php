@@ -7,6 +7,10 @@ use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\Redis;
 use Illuminate\Support\Facades\Schedule;
 
+if (getenv('TEST_TIMEOUT')) {
+	config(['redislock.timeout' => getenv('TEST_TIMEOUT'), 'redislock.connect_timeout' => getenv('TEST_TIMEOUT')]);
+}
+
 // The task that the test is about.
 $task = getenv('TEST_TASK');
 if ($task === 'onOneServer' || $task === 'withoutOverlapping') {
@@ -57,3 +61,6 @@ Artisan::command('test:fleet {store} {rounds}', function (): int {
 	Channel::say('done');
 	return 0;
 });
+
+Illuminate\Console\Application::starting(static fn ($artisan) => $artisan->resolve(App\Task::class));
+array_map(App\Task::schedule(...), array_filter(explode(',', (string) getenv('TEST_TASKS'))));

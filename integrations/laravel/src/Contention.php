@@ -1,0 +1,106 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel;
+
+use Illuminate\Queue\Events\JobRetryRequested;
+use Illuminate\Queue\Jobs\DatabaseJob;
+use Illuminate\Queue\Jobs\DatabaseJobRecord;
+use Illuminate\Queue\Jobs\FakeJob;
+use Illuminate\Queue\Jobs\Job;
+use Illuminate\Queue\Jobs\RedisJob;
+use Illuminate\Queue\Jobs\SyncJob;
+use Illuminate\Support\Carbon;
+use LogicException;
+use ReflectionMethod;
+use ReflectionProperty;
+
+/**
+ * Refunds the attempt of a job that found its lock held, for Fenced::requeueFor().
+ *
+ * Laravel has no API for that, and a dispatched copy would advance the job's chain and batch and free its unique lock.
+ * So this edits the reserved job, which Laravel then releases as usual.
+ *
+ * @internal
+ */
+final class Contention
+{
+	private const FIELD = 'redislock_contention';
+
+	/** Atomic, so that a killed worker neither loses nor duplicates the job. */
+	private const REPLACE = <<<'LUA'
+		local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
+		if not score then return 0 end
+		redis.call('ZADD', KEYS[1], score, ARGV[2])
+		return redis.call('ZREM', KEYS[1], ARGV[1])
+		LUA;
+
+	public readonly int $refunds;
+
+	private readonly int $since;
+
+	private function __construct(private readonly RedisJob|DatabaseJob $job, private readonly int $seconds)
+	{
+		[$this->since, $this->refunds] = $job->payload()[self::FIELD] ?? [Carbon::now()->getTimestamp(), 0];
+	}
+
+	/** @return self|null null: the job is not in a real queue */
+	public static function of(mixed $job, int $seconds): ?self
+	{
+		return match (true) {
+			$job instanceof RedisJob, $job instanceof DatabaseJob => new self($job, $seconds),
+			!$job instanceof Job, $job instanceof SyncJob, $job instanceof FakeJob => null,
+			default => throw new LogicException(sprintf(
+				'requeueFor() needs a redis or database queue. On "%s", give the job retryUntil() and $maxExceptions',
+				$job->getConnectionName(),
+			)),
+		};
+	}
+
+	/** queue:retry resets the attempts, so the time starts again too. */
+	public static function reset(JobRetryRequested $event): void
+	{
+		$payload = json_decode($event->job->payload);
+		if (isset($payload->{self::FIELD})) {
+			unset($payload->{self::FIELD});
+			$event->job->payload = self::encode($payload);
+		}
+	}
+
+	/** @return int $delay, shortened so that the job returns when its time ends */
+	public function refund(int $delay): int
+	{
+		$left = $this->since + $this->seconds - Carbon::now()->getTimestamp();
+		if ($left <= 0) {
+			return $delay;
+		}
+		// Unlike the reserved copy, the raw body of a Redis job does not count this attempt yet.
+		$payload = json_decode($this->job->getRawBody(), flags: JSON_THROW_ON_ERROR);
+		$payload->{self::FIELD} = [$this->since, $this->refunds + 1];
+		if ($this->job instanceof RedisJob) {
+			self::replaceInRedis($this->job, self::encode($payload));
+		} else {
+			$row = (new ReflectionProperty(DatabaseJobRecord::class, 'record'))->getValue($this->job->getJobRecord());
+			$row->payload = self::encode($payload);
+			$row->attempts--;
+		}
+		return min($delay, $left);
+	}
+
+	private static function replaceInRedis(RedisJob $job, string $payload): void
+	{
+		$queue = $job->getRedisQueue();
+		// Laravel 13 adds a hash tag on a cluster.
+		$method = method_exists($queue, 'getQueueRedisKey') ? 'getQueueRedisKey' : 'getQueue';
+		$key = (new ReflectionMethod($queue, $method))->invoke($queue, $job->getQueue()) . ':reserved';
+		// @phpstan-ignore-next-line Laravel's eval() has other parameters than that of phpredis
+		if ($queue->getConnection()->eval(self::REPLACE, 1, $key, $job->getReservedJob(), $payload)) {
+			(new ReflectionProperty(RedisJob::class, 'reserved'))->setValue($job, $payload);
+		}
+	}
+
+	private static function encode(mixed $payload): string
+	{
+		return json_encode($payload, JSON_THROW_ON_ERROR | JSON_UNESCAPED_UNICODE | JSON_PRESERVE_ZERO_FRACTION);
+	}
+}

@@ -1,0 +1,133 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tasks;
+
+use Illuminate\Console\Application;
+use Illuminate\Console\Scheduling\CacheEventMutex;
+use Illuminate\Console\Scheduling\CallbackEvent;
+use Illuminate\Console\Scheduling\Event;
+use Illuminate\Support\Str;
+use RedisLock\Laravel\CallStack;
+use RedisLock\Laravel\Holder;
+use RedisLock\Laravel\Lock;
+use RedisLock\Laravel\Store;
+use Throwable;
+
+/**
+ * The mutex of withoutOverlapping(), with a self-renewing lease.
+ *
+ * A closure runs in this process, whose thread renews. A command can outlive this process, so it also gets a Sidecar.
+ *
+ * @internal
+ */
+final class EventMutex extends CacheEventMutex
+{
+	/** @var array<string, Lock> */
+	private array $locks = [];
+
+	/** @var array<string, Sidecar> */
+	private array $sidecars = [];
+
+	public function create(Event $event): bool
+	{
+		$store = $this->lockStore();
+		if ($store === null) {
+			return parent::create($event);
+		}
+		$name = $event->mutexName();
+		$lock = $store->taskLock($name, $event->expiresAt * 60, self::label($event));
+		if (!$lock->acquire()) {
+			return false;
+		}
+		if (!$event instanceof CallbackEvent && !$this->outliveScheduler($event, $store, $lock)) {
+			return false;
+		}
+		$this->locks[$name] = $lock;
+		if ($event->runInBackground) {
+			$_ENV[self::ownerVariable($name)] = $lock->owner();
+		}
+		return true;
+	}
+
+	/** Laravel 11 and 12 take the lock to find out, so a kill just then would leave it for the whole expiry. */
+	public function exists(Event $event): bool
+	{
+		return $this->lockStore()?->client()->inspect($event->mutexName())['held'] ?? parent::exists($event);
+	}
+
+	public function forget(Event $event): void
+	{
+		$name = $event->mutexName();
+		if (isset($this->sidecars[$name]) && CallStack::find(Event::class, 'execute') === $event) {
+			// A signal handler is ending the scheduler, but the command is still running.
+			return;
+		}
+		$owner = getenv(self::ownerVariable($name));
+		$lock = $this->locks[$name] ?? null;
+		($this->sidecars[$name] ?? null)?->stop();
+		$this->detach($event);
+		if ($lock !== null) {
+			$lock->release();
+		} elseif (($store = $this->lockStore()) === null) {
+			parent::forget($event);
+		} elseif (!$owner) {
+			// As Laravel, but without a lock object, whose expiry a quorum would refuse.
+			$store->client()->forceRelease($name);
+		} elseif (!$store->client()->release($name, $owner)) {
+			TaskLease::logLoss($name, self::label($event));
+		}
+	}
+
+	/** Leaves a started background task to its sidecar. Later tasks must inherit nothing that keeps its lock alive. */
+	public function detach(Event $event): void
+	{
+		$name = $event->mutexName();
+		unset($this->locks[$name], $this->sidecars[$name], $_ENV[self::ownerVariable($name)]);
+	}
+
+	/** @return bool false: the lock was lost meanwhile */
+	private function outliveScheduler(Event $event, Store $store, Lock $lock): bool
+	{
+		$renewal = $lock->renewal();
+		if ($renewal === null) {
+			return true;
+		}
+		$name = $event->mutexName();
+		$reason = 'sudo hides a background task with user() from the renewal process';
+		if (!$event->runInBackground || !$event->user) {
+			try {
+				$this->sidecars[$name] = new Sidecar($renewal + [
+					'client' => $store->clientArguments(),
+					'name' => $name,
+					'token' => $lock->owner(),
+					'options' => Holder::argument($store->client(), self::label($event) . ' [renewal process]'),
+				]);
+				return true;
+			} catch (Throwable $problem) {
+				$reason = "the renewal process did not start: {$problem->getMessage()}";
+			}
+		}
+		app(TaskLease::class)->warn($reason);
+		return $lock->refresh();
+	}
+
+	private function lockStore(): ?Store
+	{
+		$store = $this->cache->store($this->store)->getStore();
+		return $store instanceof Store ? $store : null;
+	}
+
+	/** Tells schedule:finish the owner, so that a task that lost its lock cannot release its successor's. */
+	private static function ownerVariable(string $name): string
+	{
+		return 'REDISLOCK_OWNER_' . sha1($name);
+	}
+
+	/** Omits the command's arguments, which may be secret. */
+	private static function label(Event $event): string
+	{
+		$command = Str::after((string) $event->command, Application::formatCommandString(''));
+		return 'schedule: ' . ($event->description ?: substr($command, 0, strcspn($command, " \t\n=")));
+	}
+}

@@ -1,0 +1,70 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tasks;
+
+use RuntimeException;
+
+use function Illuminate\Support\php_binary;
+
+/**
+ * Starts a process that renews a lease while this object, or any process started during its life, exists.
+ *
+ * Those processes inherit an flock() on an unlinked file, which the kernel drops when the last of them ends. So the
+ * task's command line, output, signals and exit status need no wrapper.
+ *
+ * @internal
+ */
+final class Sidecar
+{
+	private const START_TIMEOUT = 20;
+
+	/** A task may survive a signal to its process group, so its sidecar must too. */
+	private const SHELL = 'trap "" HUP INT QUIT TERM USR1 USR2; exec "$@"';
+
+	/** @var resource */
+	private $process;
+
+	/** @var resource */
+	private $inherited;
+
+	/**
+	 * Returns after the first renewal.
+	 *
+	 * @param array<string, mixed> $settings the arguments of SidecarLoop, by name
+	 */
+	public function __construct(#[\SensitiveParameter] array $settings)
+	{
+		$path = tempnam(sys_get_temp_dir(), 'redislock') ?: throw new RuntimeException('no temporary file');
+		try {
+			$code = 'require $argv[1]; ' . SidecarLoop::class . '::main();';
+			$this->process = proc_open(
+				['/bin/sh', '-c', self::SHELL, 'sh', php_binary(), '-r', $code, __DIR__ . '/SidecarLoop.php'],
+				[['pipe', 'r'], ['socket'], ['file', '/dev/null', 'w'], ['file', $path, 'r+']],
+				$pipes,
+			) ?: throw new RuntimeException('proc_open() failed');
+			// Opened only now, or the sidecar would inherit it and wait for itself.
+			$this->inherited = fopen($path, 'r+') ?: throw new RuntimeException("cannot open $path");
+		} finally {
+			unlink($path);
+		}
+		flock($this->inherited, LOCK_EX);
+		// Through a pipe, because they contain the password.
+		@fwrite($pipes[0], serialize($settings));
+		fclose($pipes[0]);
+		stream_set_timeout($pipes[1], self::START_TIMEOUT);
+		// PHP's start-up warnings may come first.
+		for ($output = ''; ($line = fgets($pipes[1])) !== SidecarLoop::READY; $output .= $line) {
+			if ($line === false) {
+				$this->stop();
+				throw new RuntimeException(trim($output) ?: 'no answer from ' . php_binary());
+			}
+		}
+	}
+
+	public function stop(): void
+	{
+		proc_terminate($this->process, 9);
+		proc_close($this->process);
+	}
+}
