@@ -17,16 +17,20 @@ final class FencingLock implements SharedLockInterface
 {
 	private readonly Lock $lock;
 	private readonly LockStore $store;
+	private readonly ?float $ttl;
+	private readonly bool $migrating;
 
 	/** @internal use LockFactory */
 	public function __construct(
 		private readonly Key $key,
 		LockStore|MigratingLockStore $store,
-		private readonly ?float $ttl,
-		bool $autoRelease,
+		?float $ttl,
+		private readonly bool $autoRelease,
 		?LoggerInterface $logger,
 	) {
 		$this->store = $store instanceof MigratingLockStore ? $store->store : $store;
+		$this->migrating = $store instanceof MigratingLockStore;
+		$this->ttl = $ttl = $this->detectTask()?->isCommand ? TaskLease::COMMAND_TTL : $ttl;
 		$this->store->prepare($key, $ttl ?: null);
 		$this->lock = new Lock($key, $store, $ttl, $autoRelease);
 		if ($logger !== null) {
@@ -55,6 +59,7 @@ final class FencingLock implements SharedLockInterface
 		if (is_float($blocking)) {
 			throw new TypeError('acquire() takes true or false. To wait for some seconds, call acquireWithin().');
 		}
+		$this->detectTask();
 		return $this->lock->acquire($blocking);
 	}
 
@@ -108,5 +113,11 @@ final class FencingLock implements SharedLockInterface
 	public function getRemainingLifetime(): ?float
 	{
 		return $this->lock->getRemainingLifetime();
+	}
+
+	/** A lock without autoRelease is meant to outlive its process. */
+	private function detectTask(): ?TaskLease
+	{
+		return $this->autoRelease ? $this->store->detectTask($this->key, $this->migrating) : null;
 	}
 }

@@ -15,6 +15,9 @@ final class Holding
 	/** The lease that the lock is taken with; null: that of the store. */
 	public ?float $lease = null;
 
+	/** Set if the lock renews a short lease instead of taking its whole TTL. */
+	public ?TaskLease $task = null;
+
 	/** How long waitAndSave() waits; null: as long as the store says. */
 	public ?float $maxWait = null;
 

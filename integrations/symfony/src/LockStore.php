@@ -43,6 +43,8 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 	/** @var WeakMap<Key, Holding> */
 	private WeakMap $holdings;
 
+	private bool $warnedOfTaskLease = false;
+
 	/**
 	 * @param MutexFactory|Closure(): MutexFactory $client where the locks live. A closure is called for the first lock
 	 * @param float $initialTtl the lease, in seconds, of a lock that comes without one of its own
@@ -50,6 +52,8 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 	 *        for ever, as Symfony's own stores do. It ends in any case when Redis fails
 	 * @param bool $handOver whether a Key that holds a lock can be serialized, with its secret, for another process
 	 * @param bool $confirmRelease false saves a round trip, but the lock may still be held when release() returns
+	 * @param float|null $taskLease a short lease that renews itself, for the locks that the Scheduler and LockableTrait take
+	 *        through LockFactory; null: they are taken for their whole TTL
 	 * @throws InvalidTtlException if the lease is not possible
 	 */
 	public function __construct(
@@ -58,8 +62,12 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 		private readonly ?float $maxWait = null,
 		private readonly bool $handOver = true,
 		private readonly bool $confirmRelease = true,
+		public readonly ?float $taskLease = null,
 	) {
 		self::lease($initialTtl);
+		if ($taskLease !== null && !($taskLease >= 1.0 && is_finite($taskLease))) {
+			throw new InvalidTtlException(sprintf('task_lease is 1 second or more, or null. Got %s.', var_export($taskLease, true)));
+		}
 		self::checkWait($maxWait);
 		$this->holdings = new WeakMap();
 	}
@@ -96,7 +104,7 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 			throw self::conflict('The parent of this process holds the lock "%s".', $key);
 		}
 		if ($holding?->isOwned()) {
-			if (!$holding->coversFirstRefresh($lease) && !$this->ask(static fn () => $holding->lock?->renew($lease))) {
+			if (!$holding->coversFirstRefresh($lease) && !$this->ask(fn () => $this->renew($key, $holding, $lease))) {
 				$this->lost($key, $holding);
 				throw $this->noLongerHeld($key);
 			}
@@ -192,6 +200,45 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 		$holding->maxWait = $maxWait;
 	}
 
+	/** @internal Gives the Key the task lease if the Scheduler or LockableTrait is calling. */
+	public function detectTask(Key $key, bool $migrating): ?TaskLease
+	{
+		$task = $this->taskLease === null ? null : TaskLease::ofCaller($this->taskLease);
+		if ($task === null) {
+			return null;
+		}
+		if (!$migrating && extension_loaded('redislock')) {
+			return $this->holding($key)->task = $task;
+		}
+		$this->warnedOfTaskLease || $this->logger?->warning('task_lease is ignored: {store} cannot renew in the background.', [
+			'store' => $migrating ? 'the store of migrate_from' : 'the polyfill',
+		]);
+		$this->warnedOfTaskLease = true;
+		return null;
+	}
+
+	private function mutex(Key $key, Holding $holding, float $lease): Mutex
+	{
+		$name = LockName::fit((string) $key);
+		return $holding->task?->lock($this->client(), $name, $lease) ?? $this->client()->lock($name, $lease, false);
+	}
+
+	private function renew(Key $key, Holding $holding, float $lease): bool
+	{
+		if ($holding->task === null || $holding->shared) {
+			return (bool) $holding->lock?->renew($lease);
+		}
+		// An object's renewFor is fixed, so a new object takes over. The old one renews until then.
+		$token = self::token($key);
+		$lock = $this->mutex($key, $holding, $lease);
+		if ($token === null || ($fence = $lock->attach($token)) === null) {
+			return false;
+		}
+		$holding->lock = $lock;
+		$this->remember($key, $token, $fence);
+		return $lock->renew();
+	}
+
 	/** @param float|null $wait how long; null: not at all */
 	private function take(Key $key, ?float $wait, bool $shared = false): void
 	{
@@ -229,7 +276,7 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 		$lease = self::lease($ttl);
 		$sent = Holding::now();
 		if ($holding->isOwned()) {
-			if (!$holding->isOver() && $holding->lock?->renew($lease)) {
+			if (!$holding->isOver() && $this->renew($key, $holding, $lease)) {
 				$holding->extended($sent, $ttl);
 				return true;
 			}
@@ -281,7 +328,7 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 	private function acquire(Key $key, Holding $holding, float $ttl, float $wait, bool $shared): bool
 	{
 		$lease = self::lease($ttl);
-		$lock = $holding->candidate($lease, fn () => $this->client()->lock(LockName::fit((string) $key), $lease, false));
+		$lock = $holding->candidate($lease, fn () => $this->mutex($key, $holding, $lease));
 		$left = $wait;
 		do {
 			$sent = Holding::now();

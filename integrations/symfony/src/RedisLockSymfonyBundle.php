@@ -59,7 +59,7 @@ class RedisLockSymfonyBundle extends AbstractBundle
 			->validate()
 				->ifTrue(static fn ($dsn) => $dsn !== null && !is_string($dsn)
 					&& (!is_array($dsn) || $dsn !== array_values(array_filter($dsn, is_string(...)))))
-				->thenInvalid('A DSN, a list of DSNs or null is expected. Got %s.')
+				->thenInvalid('A DSN, a list of DSNs or null is expected.')
 			->end();
 		$children->scalarNode('prefix')->info('Put before every name; null: redislock.prefix of php.ini')->defaultNull();
 		self::seconds($children, 'connect_timeout', 'Seconds; null: php.ini', null);
@@ -68,6 +68,7 @@ class RedisLockSymfonyBundle extends AbstractBundle
 		$children->enumNode('persistent')->info('null: php.ini')->values([true, false, null])->defaultNull();
 		self::seconds($children, 'initial_ttl', 'The lease of a Symfony lock that comes without a TTL', 300.0);
 		self::seconds($children, 'max_wait', 'Seconds that acquire(true) waits at most; null: for ever', null);
+		self::seconds($children, 'task_lease', 'A self-renewing lease for the Scheduler and LockableTrait; null: their whole TTL', null);
 		$children->booleanNode('hand_over')
 			->info('Whether the Key of a held lock can be serialized for another process')
 			->defaultTrue();
@@ -109,7 +110,7 @@ class RedisLockSymfonyBundle extends AbstractBundle
 			));
 		$services->alias(MutexFactory::class, Client::class);
 		$services->set(LockStore::class)
-			->args([service_closure(Client::class), $config['initial_ttl'], $config['max_wait'], $config['hand_over'], $config['confirm_release']])
+			->args([service_closure(Client::class), $config['initial_ttl'], $config['max_wait'], $config['hand_over'], $config['confirm_release'], $config['task_lease']])
 			->call('setLogger', [service('logger')->ignoreOnInvalid()])
 			->tag('monolog.logger', ['channel' => 'redislock']);
 		// What framework.lock can name.

@@ -54,13 +54,13 @@ final class StoreFactory
 			return $connection;
 		}
 		if ($connection instanceof Client || $connection instanceof Closure) {
-			return $this->logged(new LockStore($connection, confirmRelease: $this->confirmRelease));
+			return $this->logged(new LockStore($connection, confirmRelease: $this->confirmRelease, taskLease: $this->default->taskLease));
 		}
 		if (is_string($connection) && Dsn::isOurs($connection)) {
 			$dsn = Dsn::parse($connection);
 			$client = static fn () => ClientFactory::create($connection);
 			$confirm = $dsn->confirmRelease() ?? $this->confirmRelease;
-			return $this->logged(new LockStore($client, $dsn->initialTtl() ?? 300.0, $dsn->maxWait(), confirmRelease: $confirm));
+			return $this->logged(new LockStore($client, $dsn->initialTtl() ?? 300.0, $dsn->maxWait(), confirmRelease: $confirm, taskLease: $this->default->taskLease));
 		}
 		return SymfonyStoreFactory::createStore($connection);
 	}

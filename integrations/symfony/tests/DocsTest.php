@@ -150,7 +150,7 @@ final class DocsTest extends TestCase
 			$source .= file_get_contents(__DIR__ . "/../src/$file");
 		}
 		preg_match_all("/'((?:Lock|Message) [^']*)'/", $source, $found);
-		$patterns = array_map(static fn (string $message) => '~^' . preg_replace('/\\\\\{\w+\\\\\}/', '[^ ]+', preg_quote($message, '~')) . '$~', $found[1]);
+		$patterns = array_map(static fn (string $message) => '~^' . preg_replace('/\\\\\{\w+\\\\\}/', '[^ ]+', str_replace('\{holder\}', '.+', preg_quote($message, '~'))) . '$~', $found[1]);
 		foreach (explode("\n", trim($lines)) as $line) {
 			$this->assertNotEmpty(array_filter($patterns, static fn (string $pattern) => preg_match($pattern, $line) === 1), $line);
 		}

@@ -4,8 +4,11 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger;
 
 use Closure;
+use LogicException;
 use Psr\Container\ContainerInterface;
 use Psr\Log\LoggerInterface;
+use RedisLock\GuardedMutex;
+use RedisLock\LockProvider;
 use RedisLock\LostException;
 use RedisLock\MutexFactory;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
@@ -78,11 +81,13 @@ final class LockMiddleware implements MiddlewareInterface
 			return $stack->next()->handle($envelope, $stack);
 		}
 		$began = hrtime(true);
-		$held = $this->acquire($required, $envelope);
+		$client = $this->client instanceof Closure ? ($this->client)() : $this->client;
+		$held = $this->acquire($client, $required, $envelope);
 		// Of no use any more: it would only grow with each retry.
 		$envelope = $envelope->withoutAll(KeptLockStamp::class);
 		if ($held === null) {
-			return $this->sendBack($required, $envelope);
+			$holder = $this->logger === null ? 'unknown' : Holder::find($client, LockName::fit($required->name));
+			return $required->dropIfHeld ? $this->drop($required, $envelope, $holder) : $this->sendBack($required, $envelope, $holder);
 		}
 		$waited = hrtime(true) - $began;
 		$this->logger?->debug(
@@ -126,12 +131,17 @@ final class LockMiddleware implements MiddlewareInterface
 		return true;
 	}
 
-	private function acquire(Requirement $required, Envelope $envelope): ?HeldLock
+	private function acquire(MutexFactory $client, Requirement $required, Envelope $envelope): ?HeldLock
 	{
-		$client = $this->client instanceof Closure ? ($this->client)() : $this->client;
 		$name = LockName::fit($required->name);
 		// redislock/polyfill cannot renew a lease. It would make it that long, and a killed worker would keep the others out.
-		$mutex = $client->lock($name, $required->ttl, renewFor: extension_loaded('redislock') ? $required->renewFor : 0.0);
+		$renewFor = extension_loaded('redislock') ? $required->renewFor : 0.0;
+		$mutex = $client instanceof LockProvider
+			? $client->lock($name, $required->ttl, renewFor: $renewFor, label: Holder::labelOf($envelope))
+			: $client->lock($name, $required->ttl, renewFor: $renewFor);
+		if ($required->minHold > 0.0 && !$mutex instanceof GuardedMutex) {
+			throw new LogicException('minHold needs a GuardedMutex: version 1.1 of the extension or the polyfill.');
+		}
 		$fence = null;
 		$kept = $envelope->last(KeptLockStamp::class);
 		if ($kept?->name === $required->name && $client->inspect($name)['fence'] === $kept->fence) {
@@ -179,7 +189,9 @@ final class LockMiddleware implements MiddlewareInterface
 			return;
 		}
 		try {
-			$released = $held->mutex->release($this->confirmRelease);
+			$released = $problem === null && $required->minHold > 0.0 && $held->mutex instanceof GuardedMutex
+				? $held->mutex->release(minHold: $required->minHold)
+				: $held->mutex->release($this->confirmRelease);
 		} catch (Throwable $failure) {
 			// The handler's fate is decided. The lease ends the lock.
 			$this->logger?->warning(
@@ -201,11 +213,24 @@ final class LockMiddleware implements MiddlewareInterface
 		}
 	}
 
-	private function sendBack(Requirement $required, Envelope $envelope): Envelope
+	private function drop(Requirement $required, Envelope $envelope, string $holder): Envelope
+	{
+		$this->logger?->info(
+			'Message {class}: lock "{lock}" is held by somebody else, dropped. Holder: {holder}.',
+			$this->context($required, $envelope) + ['holder' => $holder],
+		);
+		return $envelope;
+	}
+
+	private function sendBack(Requirement $required, Envelope $envelope, string $holder): Envelope
 	{
 		$transport = $envelope->last(ReceivedStamp::class)?->getTransportName();
 		// A sync:// transport would handle it again at once, deeper and deeper.
 		if ($transport === null || $envelope->last(ConsumedByWorkerStamp::class) === null) {
+			$this->logger?->info(
+				'Message {class}: lock "{lock}" is held, and the message cannot be requeued. Holder: {holder}.',
+				$this->context($required, $envelope) + ['holder' => $holder],
+			);
 			throw new LockHeldElsewhereException(
 				$required->name,
 				'a message that is handled at once cannot come back later',
@@ -230,8 +255,8 @@ final class LockMiddleware implements MiddlewareInterface
 			->with(new DelayStamp($delay), new ContentionStamp($count + 1));
 		$this->senders->get($transport)->send($again);
 		$this->logger?->info(
-			'Message {class}: lock "{lock}" is held by somebody else, sent back for {delay_ms} ms (no. {count}).',
-			$this->context($required, $envelope) + ['delay_ms' => $delay, 'count' => $count + 1],
+			'Message {class}: lock "{lock}" is held by somebody else, sent back for {delay_ms} ms (no. {count}). Holder: {holder}.',
+			$this->context($required, $envelope) + ['delay_ms' => $delay, 'count' => $count + 1, 'holder' => $holder],
 		);
 		return $envelope->with(new RequeuedStamp($required->name, $delay));
 	}

@@ -15,10 +15,12 @@ final class LockStamp implements StampInterface
 		public readonly float|bool|null $wait = null,
 		public readonly bool $keepForRetry = false,
 		public readonly ?float $renewFor = null,
+		public readonly float $minHold = 0.0,
+		public readonly bool $dropIfHeld = false,
 	) {
 	}
 
-	/** @param array<string, mixed> $data a stamp that an earlier release queued has no renewFor */
+	/** @param array<string, mixed> $data a stamp that an earlier release queued lacks the later options */
 	public function __unserialize(array $data): void
 	{
 		$this->name = $data['name'];
@@ -26,5 +28,7 @@ final class LockStamp implements StampInterface
 		$this->wait = $data['wait'];
 		$this->keepForRetry = $data['keepForRetry'];
 		$this->renewFor = $data['renewFor'] ?? null;
+		$this->minHold = $data['minHold'] ?? 0.0;
+		$this->dropIfHeld = $data['dropIfHeld'] ?? false;
 	}
 }

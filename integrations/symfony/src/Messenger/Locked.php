@@ -19,6 +19,8 @@ final class Locked
 	 * @param bool $keepForRetry a handler that fails keeps the lock until the message is retried: no other message of that
 	 *        name gets in between
 	 * @param float|null $renewFor for how many seconds the lease renews itself while the handler runs; 0: it does not
+	 * @param float $minHold after a success, the lock stays taken until so many seconds after its acquisition
+	 * @param bool $dropIfHeld a message that finds the lock taken is acknowledged without being handled
 	 */
 	public function __construct(
 		public readonly ?string $name = null,
@@ -26,6 +28,8 @@ final class Locked
 		public readonly float|bool|null $wait = null,
 		public readonly bool $keepForRetry = false,
 		public readonly ?float $renewFor = null,
+		public readonly float $minHold = 0.0,
+		public readonly bool $dropIfHeld = false,
 	) {
 	}
 }

@@ -19,6 +19,8 @@ final class Requirement
 		public readonly float $wait,
 		public readonly bool $keepForRetry,
 		public readonly float $renewFor = 0.0,
+		public readonly float $minHold = 0.0,
+		public readonly bool $dropIfHeld = false,
 	) {
 		if ($name === '') {
 			throw new LogicException('The name of a lock is not empty.');
@@ -43,6 +45,11 @@ final class Requirement
 				$renewFor,
 				RedisLock::MAX_TTL,
 			));
+		}
+		if (!($minHold >= 0.0 && $minHold <= RedisLock::MAX_TTL)) {
+			throw new LogicException(
+				sprintf('The minHold of the lock "%s" is %s: it must be 0 to %d seconds.', $name, var_export($minHold, true), RedisLock::MAX_TTL),
+			);
 		}
 		if (!($wait >= 0.0 && $wait <= RedisLock::MAX_WAIT)) {
 			throw new LogicException(

@@ -54,7 +54,7 @@ final class Requirements
 		}
 		$ttl = $options->ttl ?? $this->ttl;
 		$renewFor = $options->renewFor ?? ($this->renewFor > 0.0 ? max($ttl, $this->renewFor) : 0.0);
-		return new Requirement($name, $ttl, $wait, $options->keepForRetry ?? false, $renewFor);
+		return new Requirement($name, $ttl, $wait, $options->keepForRetry ?? false, $renewFor, $options->minHold ?? 0.0, $options->dropIfHeld ?? false);
 	}
 
 	/** @param class-string $class */

@@ -1,0 +1,58 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony;
+
+use RedisLock\LockProvider;
+use RedisLock\Mutex;
+use RedisLock\MutexFactory;
+use Symfony\Component\Scheduler\Generator\Checkpoint;
+
+/**
+ * The short, self-renewing lease of a lock that the Scheduler or LockableTrait takes.
+ *
+ * @internal
+ */
+final class TaskLease
+{
+	/** LockableTrait lets a command name no TTL, and its default store locks until the process ends. */
+	public const COMMAND_TTL = 86400.0;
+
+	private function __construct(
+		private readonly float $seconds,
+		private readonly string $label,
+		public readonly bool $isCommand,
+	) {
+	}
+
+	/** Both use the application's ordinary factory, so only the call stack tells their locks from others. */
+	public static function ofCaller(float $seconds): ?self
+	{
+		$file = '';
+		foreach (debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, 8) as $frame) {
+			$class = $frame['class'] ?? '';
+			if ($class === Checkpoint::class) {
+				return new self($seconds, 'Scheduler', false);
+			}
+			if ($frame['function'] === 'lock' && basename($file) === 'LockableTrait.php') {
+				// The name of an anonymous class goes on after a NUL byte.
+				return new self($seconds, explode("\0", $class)[0], true);
+			}
+			$ours = in_array($class, [self::class, LockStore::class, FencingLock::class], true);
+			if (!$ours && !is_a($class, LockFactory::class, true)) {
+				break;
+			}
+			$file = $frame['file'] ?? '';
+		}
+		return null;
+	}
+
+	/** A lock that lasts $ttl seconds if this process does. */
+	public function lock(MutexFactory $client, string $name, float $ttl): Mutex
+	{
+		[$lease, $renewFor] = $ttl > $this->seconds ? [$this->seconds, $ttl] : [$ttl, 0.0];
+		return $client instanceof LockProvider
+			? $client->lock($name, $lease, false, $renewFor, $this->label)
+			: $client->lock($name, $lease, false, $renewFor);
+	}
+}
