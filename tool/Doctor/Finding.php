@@ -42,7 +42,9 @@ final class Finding
 	public static function configure(string $settings, string $more = ''): string
 	{
 		return 'run this in redis-cli on all of these servers, replicas too. Then run CONFIG REWRITE there, or write it where the server gets its settings: otherwise a restart undoes it'
-			. ($more === '' ? '' : ". $more") . "\nCONFIG SET $settings";
+			. ($more === '' ? '' : ". $more")
+			// Redis 6 takes one setting per command.
+			. preg_replace('/(\S+ \S+) ?/', "\nCONFIG SET \$1", $settings);
 	}
 
 	/** Something could not be asked, and what keeps us from it. @param string $right what the login would need */

@@ -69,6 +69,17 @@ final class ReplicationCheck extends NodeCheck
 				'start the replicas again, or lower replicas in the DSN',
 			);
 		}
+		if ($this->ignoresMinReplicas($node)) {
+			if ($replicas > 0 && !$patient->quorum && $patient->replicasWanted === 0) {
+				yield Finding::warning(
+					'min-replicas-ignored',
+					$address,
+					'Redis 6 does not apply min-replicas-to-write to scripts: a master that is cut off still grants locks',
+					'add replicas=1 to the DSN. Its price: each grant waits for a replica, and nobody gets a lock while none is connected',
+				);
+			}
+			return;
+		}
 		$needed = (int) ($node->setting('min-replicas-to-write') ?? 0);
 		$good = (int) ($node->info('replication')['min_slaves_good_slaves'] ?? $replicas);
 		if ($needed > $good) {
@@ -84,10 +95,15 @@ final class ReplicationCheck extends NodeCheck
 		}
 	}
 
+	private function ignoresMinReplicas(Node $node): bool
+	{
+		return version_compare($node->info('server')['redis_version'] ?? '7.0', '7.0', '<');
+	}
+
 	/** @return iterable<Finding> */
 	private function cutOff(Node $node): iterable
 	{
-		if ((int) ($node->setting('min-replicas-to-write') ?? 0) === 0) {
+		if (!$this->ignoresMinReplicas($node) && (int) ($node->setting('min-replicas-to-write') ?? 0) === 0) {
 			yield Finding::warning(
 				'min-replicas',
 				$node->address(),

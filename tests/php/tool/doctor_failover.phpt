@@ -12,6 +12,9 @@ require __DIR__ . '/../include/sentinel.inc';
 
 $commands = ['blpop', 'del', 'eval', 'evalsha', 'exists', 'get', 'llen', 'lpush', 'ltrim', 'pexpire', 'pttl', 'rpush', 'set', 'time',
 	'incr', 'lpop', 'lrange', 'pexpireat', 'zadd', 'zcard', 'zrange', 'zrem', 'zremrangebyscore', 'zscore'];
+// On Redis 6, replicas=1 takes the place of min-replicas-to-write.
+$query = redis_is_before('7.0') ? 'replicas=1&timeout=5' : '';
+$query === '' || $commands[] = 'wait';
 $user = function (RedisServer $server, array $commands): void {
 	$rights = array_map(fn (string $command) => "+$command", $commands);
 	$server->connect()->must('ACL', 'SETUSER', 'app', 'reset', 'on', '>s3cret', 'resetchannels', '~test:*', '~{test:*}:redislock:*', '~{*}:redislock:*:test:*', ...$rights);
@@ -33,7 +36,7 @@ $sorted = function (RedisServer ...$servers): array {
 $watched = new Watched(['appendonly' => 'yes', 'min-replicas-to-write' => '1']);
 $master = $watched->master();
 $replicas = array_values(array_filter($watched->servers, fn (RedisServer $server) => $server !== $master));
-$environment = ['REDISLOCK_SERVERS' => $watched->dsn('app:s3cret'), 'REDISLOCK_ADMIN_SERVERS' => $watched->dsn(), 'REDISLOCK_PREFIX' => 'test:'];
+$environment = ['REDISLOCK_SERVERS' => $watched->dsn('app:s3cret', query: $query), 'REDISLOCK_ADMIN_SERVERS' => $watched->dsn(), 'REDISLOCK_PREFIX' => 'test:'];
 $user($master, $commands);
 found($said = doctor([], $environment), 'login-refused', 'problem', 'the user is on the master only', 'WRONGPASS', 'takes over', 'replicas too', 'ACL SAVE');
 same([$sorted(...$replicas), 1], [$ports($said, 'login-refused'), $said['status']], 'on both replicas');
@@ -51,12 +54,14 @@ $watched->settle();
 
 // Settings of a replica count as soon as it is the master.
 $next = array_values(array_filter($watched->servers, fn (RedisServer $server) => $server !== $watched->master()));
-$next[0]->connect()->must('CONFIG', 'SET', 'min-replicas-to-write', '0', 'appendfsync', 'no', 'maxmemory-policy', 'volatile-lru');
+foreach (['min-replicas-to-write' => '0', 'appendfsync' => 'no', 'maxmemory-policy' => 'volatile-lru'] as $name => $value) {
+	$next[0]->connect()->must('CONFIG', 'SET', $name, $value);
+}
 $said = doctor([], $environment);
-foreach (['min-replicas', 'appendfsync', 'eviction'] as $id) {
+foreach (['appendfsync' => 1, 'eviction' => 1] + ($query === '' ? ['min-replicas' => 2] : []) as $id => $count) {
 	found($said, $id, 'warning', 'a replica with other settings', 'CONFIG REWRITE', 'replicas too');
 	same($sorted($next[0]), $ports($said, $id), "$id: only there");
-	same(1, paste($said, $id, $next[0]), 'one command');
+	same($count, paste($said, $id, $next[0]), 'one command for each setting');
 }
 same([], doctor([], $environment)['all'], 'it is enough');
 $next[0]->signal('STOP');
@@ -65,7 +70,7 @@ $next[0]->signal('CONT');
 unset($watched, $master, $replicas, $next);
 
 $cluster = new Cluster(1, ['appendonly' => 'yes', 'min-replicas-to-write' => '1']);
-$environment = ['REDISLOCK_SERVERS' => strtr($cluster->dsn(), ['://' => '://app:s3cret@']), 'REDISLOCK_ADMIN_SERVERS' => $cluster->dsn(), 'REDISLOCK_PREFIX' => 'test:'];
+$environment = ['REDISLOCK_SERVERS' => strtr($cluster->dsn(query: $query), ['://' => '://app:s3cret@']), 'REDISLOCK_ADMIN_SERVERS' => $cluster->dsn(), 'REDISLOCK_PREFIX' => 'test:'];
 $commands = [...$commands, 'asking', 'cluster|slots'];
 array_map(fn (RedisServer $node) => $user($node, $commands), array_slice($cluster->nodes, 0, 5));
 // A node names a replica to clients when it has heard that the replica has received something.

@@ -12,19 +12,28 @@ $master = RedisServer::start(['appendonly' => 'yes', 'repl-diskless-sync-delay' 
 $at = fn (RedisServer $server): array => ['REDISLOCK_SERVERS' => $server->tcpDsn(), 'REDISLOCK_PREFIX' => 'test:'];
 $look = $master->connect();
 $look->must('CONFIG', 'SET', 'min-replicas-to-write', '1');
-found($said = doctor([], $at($master)), 'min-replicas-unmet', 'problem', 'a replica is asked for, and there is none', 'NOREPLICAS');
-found($said, 'lock-fails', 'problem', 'and so no lock can be had', 'NOREPLICAS');
+if (redis_is_before('7.0')) {
+	same([], doctor([], $at($master))['all'], 'Redis 6 ignores that setting in scripts, so locks work');
+} else {
+	found($said = doctor([], $at($master)), 'min-replicas-unmet', 'problem', 'a replica is asked for, and there is none', 'NOREPLICAS');
+	found($said, 'lock-fails', 'problem', 'and so no lock can be had', 'NOREPLICAS');
+}
 $look->must('CONFIG', 'SET', 'min-replicas-to-write', '0');
 check(!isset(doctor([], $at($master))['ids']['min-replicas']), 'who has no replica needs none');
 
 $replica = RedisServer::start(['appendonly' => 'yes', 'replicaof' => "127.0.0.1 $master->port", 'repl-diskless-sync-delay' => '0'], tcp: true);
 $other = $replica->connect();
 wait_until(fn () => ($other->info('replication')['master_link_status'] ?? '') === 'up' && str_contains($look->info('replication')['slave0'] ?? '', 'online'), 'the replica is there');
-found($warned = doctor([], $at($master)), 'min-replicas', 'warning', 'min-replicas-to-write is 0', 'min-replicas-to-write 1');
 found($said = doctor([], $at($replica)), 'replica', 'problem', 'the address of a replica', (string) $master->port);
 same(1, $said['status'], 'exit status');
-same([1, 1], [paste($warned, 'min-replicas', $master), paste($warned, 'min-replicas', $replica)], 'one command');
-same([], array_column(doctor([], $at($master))['all'], 'id'), 'as it should be');
+if (redis_is_before('7.0')) {
+	found(doctor([], $at($master)), 'min-replicas-ignored', 'warning', 'Redis 6', 'replicas=1');
+	same([], doctor([], ['REDISLOCK_SERVERS' => $master->tcpDsn(path: '?replicas=1&timeout=30')])['all'], 'its advice is enough');
+} else {
+	found($warned = doctor([], $at($master)), 'min-replicas', 'warning', 'min-replicas-to-write is 0', 'min-replicas-to-write 1');
+	same([2, 2], [paste($warned, 'min-replicas', $master), paste($warned, 'min-replicas', $replica)], 'two commands');
+	same([], array_column(doctor([], $at($master))['all'], 'id'), 'as it should be');
+}
 
 // It falls behind while it is stopped.
 $replica->signal('STOP');

@@ -16,10 +16,14 @@ foreach ($watched->sentinels as $sentinel) {
 }
 $dsn = $watched->dsn(query: 'sentinel_user=asker&sentinel_password=who');
 $environment = ['REDISLOCK_SERVERS' => $dsn];
-found($said = doctor([], $environment), 'min-replicas', 'warning', 'a master that is cut off', 'Its price');
-same([3, 0], [count($said['all']), $said['status']], 'on each server, and nothing else');
-array_map(fn (RedisServer $server) => paste($said, 'min-replicas', $server), $watched->servers);
-same([], doctor([], $environment)['all'], 'as it should be');
+if (redis_is_before('7.0')) {
+	same(['min-replicas-ignored'], array_column(doctor([], $environment)['all'], 'id'), 'a master that is cut off');
+} else {
+	found($said = doctor([], $environment), 'min-replicas', 'warning', 'a master that is cut off', 'Its price');
+	same([3, 0], [count($said['all']), $said['status']], 'on each server, and nothing else');
+	array_map(fn (RedisServer $server) => paste($said, 'min-replicas', $server), $watched->servers);
+	same([], doctor([], $environment)['all'], 'as it should be');
+}
 
 $lock = $watched->master()->client(prefix())->lock('job', 600.0);
 $fence = $lock->acquire();
