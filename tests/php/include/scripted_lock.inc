@@ -51,7 +51,7 @@ final class ScriptedLock
 		}
 	}
 
-	private static function source(string $file, ArrayObject $included = new ArrayObject()): string
+	public static function source(string $file, ArrayObject $included = new ArrayObject()): string
 	{
 		$included[$file] = true;
 		return preg_replace_callback(
