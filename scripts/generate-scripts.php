@@ -30,15 +30,46 @@ function script_lines(string $file, array &$included): array
 	return $lines;
 }
 
+/**
+ * Shortens local names and drops spaces. A release that nobody waits for sends its whole text: the server hashes it each
+ * time, and it takes room from the other releases that a stalled server can buffer.
+ *
+ * @param list<string> $lines
+ * @return list<string>
+ */
+function minified(array $lines): array
+{
+	$text = implode("\n", $lines);
+	$code = preg_replace("/'[^'\n]*'/", "''", $text);
+	if (preg_match('/["\\\\]|--|\[\[|\{[^}]*\w = |\b[A-Z]\d?\b/', $code, $found)) {
+		throw new RuntimeException("cannot minify a script that contains $found[0]");
+	}
+	preg_match_all('/^local (?:function )?\K[\w, (]+/m', $code, $declarations);
+	$short = [];
+	foreach (preg_split('/\W+/', implode(' ', $declarations[0]), flags: PREG_SPLIT_NO_EMPTY) as $name) {
+		$short[$name] ??= chr(ord('A') + count($short) % 26) . (intdiv(count($short), 26) ?: '');
+	}
+	// Strings and fields stay. So does a space between two words, or where a number or a comment would result.
+	$token = "/'[^'\n]*'|[.:]?\w+|(?<=\w) (?=\w)|(?<=\d) (?=\.)|(?<=-) (?=-)|( )/";
+	return explode("\n", preg_replace_callback($token, fn (array $found) => isset($found[1]) ? '' : $short[$found[0]] ?? $found[0], $text));
+}
+
+/** @return list<string> */
+function script(string $name): array
+{
+	$included = [];
+	$lines = script_lines("$name.lua", $included);
+	return $name === 'release' ? minified($lines) : $lines;
+}
+
 $files = glob(LUA . '*.lua');
 sort($files);
 if (($argv[1] ?? '') === 'php') {
 	echo "<?php\n/* Made by scripts/generate from src/lua: do not edit. */\nreturn [\n";
 	foreach ($files as $file) {
-		$included = [];
 		// Those of a quorum.
 		if (preg_match('/^(quorum_|raise)/', basename($file)) === 0) {
-			printf("'%s' => <<<'LUA'\n%s\nLUA,\n", basename($file, '.lua'), implode("\n", script_lines(basename($file), $included)));
+			printf("'%s' => <<<'LUA'\n%s\nLUA,\n", basename($file, '.lua'), implode("\n", script(basename($file, '.lua'))));
 		}
 	}
 	echo "];\n";
@@ -47,8 +78,7 @@ if (($argv[1] ?? '') === 'php') {
 $names = $texts = '';
 foreach ($files as $file) {
 	$name = basename($file, '.lua');
-	$included = [];
-	$lines = script_lines("$name.lua", $included);
+	$lines = script($name);
 	$text = implode("\n", $lines);
 	$names .= sprintf("\tRL_SCRIPT_%s,\n", strtoupper($name));
 	$c = '';

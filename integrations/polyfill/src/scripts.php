@@ -2276,12 +2276,12 @@ end
 return {0, redis.call('PTTL', KEYS[1])}
 LUA,
 'release' => <<<'LUA'
-local ours = redis.call('GET', KEYS[1]) == ARGV[1]
-local fence = ARGV[2] or ''
-if ours and fence ~= '' then
-local stored = redis.pcall('GET', KEYS[2])
-ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]
-or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
+local A=redis.call('GET',KEYS[1])==ARGV[1]
+local B=ARGV[2]or''
+if A and B~=''then
+local C=redis.pcall('GET',KEYS[2])
+A=type(C)~='string'or C==B or C==ARGV[3]
+or(ARGV[3]=='smaller'and#C<=16 and(tonumber(C)or math.huge)<tonumber(B))
 end
 local alone = ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0)
 if ours and ARGV[4] then
@@ -2299,67 +2299,76 @@ end
 end
 if alone then
 redis.call('DEL', KEYS[1])
+if A and ARGV[4]then
+local function D(E)
+local F=string.find(KEYS[1],'{',1,true)and string.match(KEYS[1],'^[^{]*{([^}]+)}')
+return'{'..(F or KEYS[1])..'}:redislock:'..E..(F and':'..KEYS[1]or'')
+end
+redis.pcall('DEL',D('details'))
+end
+if A and(not KEYS[4]or redis.call('EXISTS',KEYS[4])==0)then
+redis.call('DEL',KEYS[1])
 return 1
 end
-local function reserve(lock, fence_key, wake_key)
-local number = redis.pcall('GET', fence_key)
-if type(number) ~= 'string' or #number > 16 then
-number = '0'
+local function G(H,I,J)
+local K=redis.pcall('GET',I)
+if type(K)~='string'or#K>16 then
+K='0'
 end
-local reserved = redis.pcall('SET', lock, 'handoff:' .. number, 'PX', 500)
-if reserved.err then
+local L=redis.pcall('SET',H,'handoff:'..K,'PX',500)
+if L.err then
 return false
 end
-local pushed = redis.pcall('RPUSH', wake_key, number)
-if type(pushed) ~= 'number' then
+local M=redis.pcall('RPUSH',J,K)
+if type(M)~='number'then
 return false
 end
-if pushed > 1 then
-redis.pcall('LTRIM', wake_key, -1, -1)
+if M>1 then
+redis.pcall('LTRIM',J,-1,-1)
 end
-local expires = redis.pcall('PEXPIRE', wake_key, 500)
-if type(expires) == 'table' then
-redis.pcall('DEL', wake_key)
+local N=redis.pcall('PEXPIRE',J,500)
+if type(N)=='table'then
+redis.pcall('DEL',J)
 return false
 end
 return true
 end
-local function notify(list, item)
-redis.pcall('RPUSH', list, item)
-redis.pcall('PEXPIRE', list, '500')
+local function O(P,Q)
+redis.pcall('RPUSH',P,Q)
+redis.pcall('PEXPIRE',P,'500')
 end
-local function hand_over(lock, fence_key, wake_key, wait_key)
-local flag = redis.pcall('GET', wait_key)
-local rest, ticket = string.match(type(flag) == 'string' and flag or '', '^(%d+000 0 01 0 )([1-9]%d+)$')
-if ticket then
-redis.call('DEL', wake_key)
-redis.call('SET', lock, 'handoff:' .. ticket, 'PX', 500)
-redis.call('SET', wait_key, rest .. '0', 'KEEPTTL')
-notify(wake_key .. ':' .. ticket, ticket)
-elseif not flag or not reserve(lock, fence_key, wake_key) then
-redis.call('DEL', lock)
+local function R(H,I,J,S)
+local T=redis.pcall('GET',S)
+local U,V=string.match(type(T)=='string'and T or'','^(%d+000 0 01 0 )([1-9]%d+)$')
+if V then
+redis.call('DEL',J)
+redis.call('SET',H,'handoff:'..V,'PX',500)
+redis.call('SET',S,U..'0','KEEPTTL')
+O(J..':'..V,V)
+elseif not T or not G(H,I,J)then
+redis.call('DEL',H)
 end
 end
-if ours then
-hand_over(KEYS[1], KEYS[2], KEYS[3], KEYS[4])
+if A then
+R(KEYS[1],KEYS[2],KEYS[3],KEYS[4])
 return 1
 end
-local function require_master(key)
+local function W(X)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE', key, 0, 'GT')
+return redis.call('PEXPIRE',X,0,'GT')
 end
-local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
-local refused = redis.pcall('SET', key, '', never)
-if refused and not string.find(refused.err, 'OOM ') then
-redis.call('SET', key, '', never)
+local Y=redis.call('EXISTS',X)==1 and'NX'or'XX'
+local Z=redis.pcall('SET',X,'',Y)
+if Z and not string.find(Z.err,'OOM ')then
+redis.call('SET',X,'',Y)
 end
 end
-require_master(KEYS[1])
-local stored = KEYS[2] and redis.pcall('GET', KEYS[2])
-if type(stored) ~= 'string' or #stored > 16 then
-stored = ''
+W(KEYS[1])
+local C=KEYS[2]and redis.pcall('GET',KEYS[2])
+if type(C)~='string'or#C>16 then
+C=''
 end
-return {0, stored}
+return{0,C}
 LUA,
 'renew' => <<<'LUA'
 local redis7 = redis.REDIS_VERSION_NUM
