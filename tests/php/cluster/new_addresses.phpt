@@ -14,20 +14,33 @@ $cluster = new Cluster(options: ['cluster-node-timeout' => '3000']);
 $names = array_map($cluster->nameOn(...), $cluster->nodes);
 $stranger = RedisServer::start();
 $guarded = RedisServer::start(['requirepass' => 'other']);
-$proxy = function (RedisServer $node) use ($stranger): FaultProxy {
+// A node of Redis 6 announces a new port to the others, but lists its own old one. So the proxies serve the slot table.
+$table = '';
+$serveTable = function (FaultProxy $proxy) use (&$table): void {
+	$proxy->clear();
+	redis_is_before('7.0') && $proxy->onReply('CLUSTER', 'replace', times: 0, bytes: $table);
+};
+$proxy = function (RedisServer $node) use ($stranger, $serveTable): FaultProxy {
 	$proxy = FaultProxy::before($stranger, tcp: true);
 	$proxy->leadTo($node);
+	$serveTable($proxy);
 	return $proxy;
 };
-$announce = function (array $addresses) use ($cluster): array {
+$announce = function (array $addresses) use ($cluster, $serveTable, &$table, &$entry, &$late): array {
 	foreach ($cluster->nodes as $i => $node) {
 		$addresses[$i]->leadTo($node);
 		$node->connect()->must('CONFIG', 'SET', 'cluster-announce-port', $addresses[$i]->port);
 	}
-	foreach ($cluster->nodes as $node) {
-		$ports = fn () => array_map(fn (array $range) => $range[2][1], $node->connect()->must('CLUSTER', 'SLOTS'));
+	$table = "*3\r\n";
+	foreach ($cluster->nodes as $i => $node) {
+		$slots = fn () => $node->connect()->must('CLUSTER', 'SLOTS');
+		$own = redis_is_before('7.0') ? [$i => $addresses[$i]->port] : [];
+		$ports = fn () => array_replace(array_map(fn (array $range) => $range[2][1], $slots()), $own);
 		wait_until(fn () => $ports() === array_column($addresses, 'port'), 'the node knows the new addresses');
+		[$from, $to, [, , $id]] = $slots()[$i];
+		$table .= "*3\r\n:$from\r\n:$to\r\n*3\r\n$9\r\n127.0.0.1\r\n:{$addresses[$i]->port}\r\n$40\r\n$id\r\n";
 	}
+	array_map($serveTable, array_filter([...$addresses, $entry, $late]));
 	return $addresses;
 };
 $move = fn (): array => $announce(array_map($proxy, $cluster->nodes));
@@ -65,6 +78,7 @@ $fates = [
 ];
 foreach ($fates as $fate => $befall) {
 	$old = $addresses;
+	array_map(fn (FaultProxy $proxy) => $proxy->clear(), $old);
 	array_map($befall, $old);
 	$addresses = $move();
 	// A worker relies on its slot table for a second.
@@ -73,11 +87,13 @@ foreach ($fates as $fate => $befall) {
 }
 
 $locksEverywhere(new RedisLock\Client($late->tcpDsn(), prefix(), timeout: 30.0), 'after several moves');
+$addresses[1]->clear();
 $addresses[1]->leadTo($stranger);
 $addresses[1]->hangUp();
 usleep(1_000_000);
 throws(RedisLock\FailureException::class, $first, 'a stranger grants nothing while the cluster names its address');
 $addresses[1]->leadTo($cluster->nodes[1]);
+$serveTable($addresses[1]);
 
 $redis = $cluster->nodes[1]->connect();
 $redis->must('SET', lock_key($names[1]), 'another');

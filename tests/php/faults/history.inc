@@ -160,6 +160,12 @@ final class History
 			case 'SET':
 				if (in_array('KEEPTTL', $words, true)) {
 					$words[2] === ($this->held[$key]['token'] ?? null) || $this->problem($run, 'rewrote a lock with another token');
+					$run->yes = $run->yes || $run->name === 'renew';
+					return;
+				}
+				if ($words[2] === '') {
+					// The write without effect on Redis 6.
+					$words[3] === ($remaining > 0.0 ? 'NX' : 'XX') || abs($remaining) < self::TOLERANCE || $this->problem($run, 'emptied a lock');
 					return;
 				}
 				$until = $run->time + (int) $words[array_search('PX', $words, true) + 1] / 1000;

@@ -1,7 +1,7 @@
 <?php
 /*
  * A master, two replicas and three sentinels of a test's own. The sentinels look at the servers and talk to each other ten
- * times as often as usual, so that a fail-over takes a second or two.
+ * times as often as usual, so that a fail-over takes a second or two. Redis 6 has no such setting: there it takes 10 to 20 s.
  *
  *     $watched = new Watched();
  *     $lock = $watched->client()->lock('job');
@@ -44,13 +44,16 @@ final class Watched
 	/** These sentinels take the place of those there were. */
 	public function monitor(RedisServer $master, array $sentinels): void
 	{
+		// A sentinel of Redis 6 would take ten seconds to notice a replica that connects later.
+		$replicas = fn () => count(preg_grep('/state=online/', $master->connect()->info('replication')));
+		redis_is_before('7.0') && wait_until(fn () => $replicas() === count($this->awake($this->servers)) - 1, 'the replicas are online');
 		foreach ($sentinels as $sentinel) {
 			$redis = $sentinel->connect();
 			// While a fail-over is on, INFO comes once a second. Within four publish-periods its leader must have told the others
 			// of the new master, or they undo it; a replica that was silent for five ping-periods is not chosen.
-			$redis->must('SENTINEL', 'DEBUG', 'publish-period', 500, 'info-period', 100, 'ping-period', 400, 'ask-period', 100);
+			redis_is_before('7.0') || $redis->must('SENTINEL', 'DEBUG', 'publish-period', 500, 'info-period', 100, 'ping-period', 400, 'ask-period', 100);
 			$redis->must('SENTINEL', 'MONITOR', self::NAME, '127.0.0.1', $master->port, 2);
-			$redis->must('SENTINEL', 'SET', self::NAME, 'down-after-milliseconds', $this->downAfter, 'failover-timeout', 2000);
+			$redis->must('SENTINEL', 'SET', self::NAME, 'down-after-milliseconds', $this->downAfter, 'failover-timeout', redis_is_before('7.0') ? 5000 : 2000);
 		}
 		$this->sentinels = $sentinels;
 	}
@@ -92,7 +95,7 @@ final class Watched
 			$new = $this->master();
 			$new === $master && $redis->command('SENTINEL', 'FAILOVER', self::NAME);
 			return $new === $master ? null : $new;
-		}, 'the sentinels have replaced the master');
+		}, 'the sentinels have replaced the master', 90.0);
 	}
 
 	/** Waits until the sentinels name another master than this one. Returns the new one. */
@@ -100,7 +103,7 @@ final class Watched
 	{
 		// Only for now: on a busy machine a healthy master can be silent for that long.
 		$this->setDownAfter(500);
-		$new = wait_until(fn () => ($new = $this->master()) === $master ? null : $new, 'the sentinels name another master');
+		$new = wait_until(fn () => ($new = $this->master()) === $master ? null : $new, 'the sentinels name another master', 90.0, 0.01);
 		$this->setDownAfter($this->downAfter);
 		return $new;
 	}
@@ -142,7 +145,7 @@ final class Watched
 				}
 			}
 			return true;
-		}, 'the sentinels have settled', every: 0.03);
+		}, 'the sentinels have settled', 90.0, every: 0.03);
 	}
 
 	/** @param list<RedisServer> $servers @return list<RedisServer> */

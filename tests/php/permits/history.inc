@@ -154,8 +154,9 @@ final class RandomHistory
 		foreach (array_keys($this->rechecks) as $name) {
 			$lists[$this->lock->key('wake') . ":{$this->tickets[$name]}"] = $name;
 		}
-		$words = [count($lists), ...array_keys($lists), 'LEFT'];
-		while ($lists !== [] && ($woken = $this->lock->redis->must('LMPOP', ...$words)) !== null) {
+		$popFirst = "for _, list in ipairs(KEYS) do if redis.call('LPOP', list) then return {list} end end";
+		$words = [$popFirst, count($lists), ...array_keys($lists)];
+		while ($lists !== [] && ($woken = $this->lock->redis->must('EVAL', ...$words)) !== null) {
 			$this->wakeUps++;
 			$this->acquire($lists[$woken[0]], true);
 		}

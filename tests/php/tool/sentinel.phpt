@@ -57,7 +57,8 @@ $data = ['REDISLOCK_SERVERS' => $watched->master()->tcpDsn(path: '/?sentinel=' .
 found(doctor([], $data), 'sentinel-fails', 'problem', 'the address of the master', 'no sentinel, but a data server', '26379');
 check(str_contains(($ran = tool(['ls'], $data))['err'], 'this is no Sentinel'), 'ls says it, too', ran: $ran);
 // The others would tell it within half a second.
-array_map(fn (RedisServer $sentinel) => $sentinel->connect()->must('SENTINEL', 'DEBUG', 'publish-period', 3600000), $watched->sentinels);
+$mute = redis_is_before('7.0') ? ['SET', Watched::NAME, 'rename-command', 'PUBLISH', 'EXISTS'] : ['DEBUG', 'publish-period', 3600000];
+array_map(fn (RedisServer $sentinel) => $sentinel->connect()->must('SENTINEL', ...$mute), $watched->sentinels);
 $last = $watched->sentinels[2]->connect();
 $last->must('SENTINEL', 'REMOVE', Watched::NAME);
 $last->must('SENTINEL', 'MONITOR', Watched::NAME, '127.0.0.1', $watched->sentinels[0]->port, 2);
