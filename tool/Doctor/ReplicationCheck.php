@@ -69,17 +69,6 @@ final class ReplicationCheck extends NodeCheck
 				'start the replicas again, or lower replicas in the DSN',
 			);
 		}
-		if ($this->ignoresMinReplicas($node)) {
-			if ($replicas > 0 && !$patient->quorum && $patient->replicasWanted === 0) {
-				yield Finding::warning(
-					'min-replicas-ignored',
-					$address,
-					'Redis 6 does not apply min-replicas-to-write to scripts: a master that is cut off still grants locks',
-					'add replicas=1 to the DSN. Its price: each grant waits for a replica, and nobody gets a lock while none is connected',
-				);
-			}
-			return;
-		}
 		$needed = (int) ($node->setting('min-replicas-to-write') ?? 0);
 		$good = (int) ($node->info('replication')['min_slaves_good_slaves'] ?? $replicas);
 		if ($needed > $good) {
@@ -92,12 +81,21 @@ final class ReplicationCheck extends NodeCheck
 		}
 		if ($replicas > 0 && !$patient->quorum) {
 			yield from $this->cutOff($node);
+			if ($patient->replicasWanted === 0 && $this->ignoresMinReplicas($node)) {
+				yield Finding::warning(
+					'min-replicas-ignored',
+					$address,
+					'this version does not apply min-replicas-to-write to scripts: a master that is cut off still grants locks',
+					'update to Redis 6.0.17 or 6.2.7, or add replicas=1 to the DSN: then each grant waits for a replica, and fails without one',
+				);
+			}
 		}
 	}
 
 	private function ignoresMinReplicas(Node $node): bool
 	{
-		return version_compare($node->info('server')['redis_version'] ?? '7.0', '7.0', '<');
+		$version = $node->info('server')['redis_version'] ?? '7.0';
+		return version_compare($version, str_starts_with($version, '6.0.') ? '6.0.17' : '6.2.7', '<');
 	}
 
 	/** @return iterable<Finding> */

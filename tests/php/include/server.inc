@@ -290,6 +290,11 @@ function reserve_port(int $port): bool
 	return $reservation && @stream_socket_server("tcp://127.0.0.1:$port");
 }
 
+function scripts_ignore_min_replicas(): bool
+{
+	return redis_is_before(redis_is_before('6.2') ? '6.0.17' : '6.2.7');
+}
+
 /**
  * A TCP port that was free a moment ago. It is below those that the system gives to outgoing connections: one of these
  * could take the port of a server that was killed, even a client that tries to reach it, which is then connected to itself.

@@ -49,12 +49,12 @@ same(true, $client->release('handed over', $handedOver->detach()), 'a token from
 same([null, null], [$holder($new, 'by token'), $holder($new, 'forced')], 'the new master gets the releases too');
 same('worker', $holder($new, 'taken again'), 'but a later holder with the same token keeps its lock');
 
-// Redis 6 does not apply min-replicas-to-write to scripts.
-$refusal = redis_is_before('7.0') ? 'maxmemory' : 'min-replicas-to-write';
-$new->connect()->must('CONFIG', 'SET', $refusal, 1);
+scripts_ignore_min_replicas() && $new->connect()->must('REPLICAOF', '127.0.0.1', $sentinel->port);
+$new->connect()->must('CONFIG', 'SET', 'min-replicas-to-write', 1);
 $name($old);
 check($locksOn($old), 'a replaced master that only answers with errors is left');
-$new->connect()->must('CONFIG', 'SET', $refusal, 0);
+$new->connect()->must('CONFIG', 'SET', 'min-replicas-to-write', 0);
+$new->connect()->must('REPLICAOF', 'NO', 'ONE');
 
 $old->connect()->must('REPLICAOF', '127.0.0.1', $sentinel->port);
 $outlastAnswer();

@@ -13,7 +13,9 @@ require __DIR__ . '/tls.inc';
  * server has accepted the certificate already. So the server counts the handshakes that were whole.
  */
 $ca = new Authority();
-foreach (['yes' => 1, 'no' => 5] as $caching => $whole) {
+// An older server closes without close_notify, and OpenSSL discards a session that ended so.
+$resumes = !redis_is_before('6.2.8');
+foreach (['yes' => $resumes ? 1 : 5, 'no' => 5] as $caching => $whole) {
 	$server = tls_server($ca->issue('IP:127.0.0.1'), $ca, [
 		'tls-protocols' => 'TLSv1.3', 'tls-auth-clients' => 'yes', 'tls-session-caching' => $caching,
 	]);
@@ -26,7 +28,7 @@ foreach (['yes' => 1, 'no' => 5] as $caching => $whole) {
 		$redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
 	}
 	same($whole, calls_of($server, 'ping') - $pings, "tls-session-caching $caching: whole handshakes");
-	same($caching === 'no' ? 1 : 0, substr_count($server->log(), 'session id context uninitialized'), "tls-session-caching $caching: refusals");
+	same($resumes && $caching === 'no' ? 1 : 0, substr_count($server->log(), 'session id context uninitialized'), "tls-session-caching $caching: refusals");
 }
 done();
 ?>

@@ -12,8 +12,8 @@ require __DIR__ . '/../include/sentinel.inc';
 
 $commands = ['blpop', 'del', 'eval', 'evalsha', 'exists', 'get', 'llen', 'lpush', 'ltrim', 'pexpire', 'pttl', 'rpush', 'set', 'time',
 	'incr', 'lpop', 'lrange', 'pexpireat', 'zadd', 'zcard', 'zrange', 'zrem', 'zremrangebyscore', 'zscore'];
-// On Redis 6, replicas=1 takes the place of min-replicas-to-write.
-$query = redis_is_before('7.0') ? 'replicas=1&timeout=5' : '';
+// On early Redis 6, replicas=1 takes the place of min-replicas-to-write.
+$query = scripts_ignore_min_replicas() ? 'replicas=1&timeout=5' : '';
 $query === '' || $commands[] = 'wait';
 $user = function (RedisServer $server, array $commands): void {
 	$rights = array_map(fn (string $command) => "+$command", $commands);

@@ -12,21 +12,17 @@ $master = RedisServer::start(['appendonly' => 'yes', 'repl-diskless-sync-delay' 
 $at = fn (RedisServer $server): array => ['REDISLOCK_SERVERS' => $server->tcpDsn(), 'REDISLOCK_PREFIX' => 'test:'];
 $look = $master->connect();
 $look->must('CONFIG', 'SET', 'min-replicas-to-write', '1');
-if (redis_is_before('7.0')) {
-	same([], doctor([], $at($master))['all'], 'Redis 6 ignores that setting in scripts, so locks work');
-} else {
-	found($said = doctor([], $at($master)), 'min-replicas-unmet', 'problem', 'a replica is asked for, and there is none', 'NOREPLICAS');
-	found($said, 'lock-fails', 'problem', 'and so no lock can be had', 'NOREPLICAS');
-}
+found($said = doctor([], $at($master)), 'min-replicas-unmet', 'problem', 'a replica is asked for, and there is none', 'NOREPLICAS');
+found($said, 'lock-fails', 'problem', 'and so no lock can be had', 'NOREPLICAS');
 $look->must('CONFIG', 'SET', 'min-replicas-to-write', '0');
 check(!isset(doctor([], $at($master))['ids']['min-replicas']), 'who has no replica needs none');
 
-$replica = RedisServer::start(['appendonly' => 'yes', 'replicaof' => "127.0.0.1 $master->port", 'repl-diskless-sync-delay' => '0'], tcp: true);
+$replica = RedisServer::start(['appendonly' => 'yes', 'replicaof' => ['127.0.0.1', "$master->port"], 'repl-diskless-sync-delay' => '0'], tcp: true);
 $other = $replica->connect();
 wait_until(fn () => ($other->info('replication')['master_link_status'] ?? '') === 'up' && str_contains($look->info('replication')['slave0'] ?? '', 'online'), 'the replica is there');
 found($said = doctor([], $at($replica)), 'replica', 'problem', 'the address of a replica', (string) $master->port);
 same(1, $said['status'], 'exit status');
-if (redis_is_before('7.0')) {
+if (scripts_ignore_min_replicas()) {
 	found(doctor([], $at($master)), 'min-replicas-ignored', 'warning', 'Redis 6', 'replicas=1');
 	same([], doctor([], ['REDISLOCK_SERVERS' => $master->tcpDsn(path: '?replicas=1&timeout=30')])['all'], 'its advice is enough');
 } else {

@@ -81,7 +81,7 @@ found(doctor([], $environment), 'one-server', 'problem', 'two names of one serve
 $ran = tool(['quorum-init', '--yes'], $environment);
 check($ran['status'] === 1 && str_contains($ran['err'], 'one server'), 'quorum-init refuses them', ran: $ran);
 $third = RedisServer::start([], tcp: true);
-$replica = RedisServer::start(['replicaof' => "127.0.0.1 $third->port", 'repl-diskless-sync-delay' => '0'], tcp: true);
+$replica = RedisServer::start(['replicaof' => ['127.0.0.1', "$third->port"], 'repl-diskless-sync-delay' => '0'], tcp: true);
 $look = $third->connect();
 wait_until(fn () => ($look->info('replication')['connected_slaves'] ?? '0') === '1', 'the replica is there');
 $environment = ['REDISLOCK_SERVERS' => implode(',', [$server->tcpDsn(), $other->tcpDsn(), $third->tcpDsn()])];

@@ -16,7 +16,7 @@ foreach ($watched->sentinels as $sentinel) {
 }
 $dsn = $watched->dsn(query: 'sentinel_user=asker&sentinel_password=who');
 $environment = ['REDISLOCK_SERVERS' => $dsn];
-if (redis_is_before('7.0')) {
+if (scripts_ignore_min_replicas()) {
 	same(['min-replicas-ignored'], array_column(doctor([], $environment)['all'], 'id'), 'a master that is cut off');
 } else {
 	found($said = doctor([], $environment), 'min-replicas', 'warning', 'a master that is cut off', 'Its price');
