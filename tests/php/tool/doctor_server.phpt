@@ -57,4 +57,4 @@ same([2, []], [paste($said, 'snapshots-only', $none), doctor([], $at($none))['al
 
 done();
 --EXPECT--
-45 checks passed
+46 checks passed

@@ -24,7 +24,7 @@ require __DIR__ . '/../quorum/quorum.inc';
 $at = fn (string $dsn): array => ['REDISLOCK_SERVERS' => $dsn, 'REDISLOCK_PREFIX' => 'test:'];
 
 // A node of a cluster that has no slots yet.
-$cluster = RedisServer::start(['cluster-enabled' => 'yes', 'cluster-port' => (string) free_port()], tcp: true);
+$cluster = RedisServer::start(['cluster-enabled' => 'yes'], tcp: true);
 $said = doctor([], $at($cluster->dsn()));
 found($said, 'slots-without-master', 'problem', 'a node of a cluster', '16384 of 16384');
 found($said, 'lock-fails', 'problem', 'it has no slots', 'CLUSTERDOWN');
@@ -47,7 +47,7 @@ proc_close($sentinel);
 
 // A script that does not end.
 $look = $master->connect();
-$look->must('CONFIG', 'SET', 'busy-reply-threshold', '50');
+$look->must('CONFIG', 'SET', 'lua-time-limit', '50');
 $busy = $master->connect();
 $busy->send('EVAL', 'while true do end', 0);
 wait_until(fn () => ($answer = $look->command('PING')) instanceof RespError && str_starts_with($answer->message, 'BUSY'), 'the server is busy');
