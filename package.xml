@@ -364,6 +364,7 @@ See CHANGELOG.md.
   <file name="tests/php/errors/hierarchy.phpt" role="test"/>
   <file name="tests/php/errors/loading.phpt" role="test"/>
   <file name="tests/php/errors/max_clients.phpt" role="test"/>
+  <file name="tests/php/errors/old_server.phpt" role="test"/>
   <file name="tests/php/errors/out_of_memory.phpt" role="test"/>
   <file name="tests/php/errors/password.phpt" role="test"/>
   <file name="tests/php/errors/release_under_oom_with_waiters.phpt" role="test"/>

@@ -2283,87 +2283,78 @@ local C=redis.pcall('GET',KEYS[2])
 A=type(C)~='string'or C==B or C==ARGV[3]
 or(ARGV[3]=='smaller'and#C<=16 and(tonumber(C)or math.huge)<tonumber(B))
 end
-local alone = ours and (not KEYS[4] or redis.call('EXISTS', KEYS[4]) == 0)
-if ours and ARGV[4] then
-local key = KEYS[2] and #KEYS[2] == #KEYS[1] + 18 and '{' .. KEYS[1] .. '}:redislock:details'
-if not key then
-local function helper_key(kind)
-local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')
-return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')
+local D=A and(not KEYS[4]or redis.call('EXISTS',KEYS[4])==0)
+if A and ARGV[4]then
+local E=KEYS[2]and#KEYS[2]==#KEYS[1]+18 and'{'..KEYS[1]..'}:redislock:details'
+if not E then
+local function F(G)
+local H=string.find(KEYS[1],'{',1,true)and string.match(KEYS[1],'^[^{]*{([^}]+)}')
+return'{'..(H or KEYS[1])..'}:redislock:'..G..(H and':'..KEYS[1]or'')
 end
-key = helper_key('details')
+E=F('details')
 end
-if tonumber(redis.pcall('DEL', key, alone and KEYS[1] or key)) and alone then
+if tonumber(redis.pcall('DEL',E,D and KEYS[1]or E))and D then
 return 1
 end
 end
-if alone then
-redis.call('DEL', KEYS[1])
-if A and ARGV[4]then
-local function D(E)
-local F=string.find(KEYS[1],'{',1,true)and string.match(KEYS[1],'^[^{]*{([^}]+)}')
-return'{'..(F or KEYS[1])..'}:redislock:'..E..(F and':'..KEYS[1]or'')
-end
-redis.pcall('DEL',D('details'))
-end
-if A and(not KEYS[4]or redis.call('EXISTS',KEYS[4])==0)then
+if D then
 redis.call('DEL',KEYS[1])
 return 1
 end
-local function G(H,I,J)
-local K=redis.pcall('GET',I)
-if type(K)~='string'or#K>16 then
-K='0'
+local function I(J,K,L)
+local M=redis.pcall('GET',K)
+if type(M)~='string'or#M>16 then
+M='0'
 end
-local L=redis.pcall('SET',H,'handoff:'..K,'PX',500)
-if L.err then
+local N=redis.pcall('SET',J,'handoff:'..M,'PX',500)
+if N.err then
 return false
 end
-local M=redis.pcall('RPUSH',J,K)
-if type(M)~='number'then
+local O=redis.pcall('RPUSH',L,M)
+if type(O)~='number'then
 return false
 end
-if M>1 then
-redis.pcall('LTRIM',J,-1,-1)
+if O>1 then
+redis.pcall('LTRIM',L,-1,-1)
 end
-local N=redis.pcall('PEXPIRE',J,500)
-if type(N)=='table'then
-redis.pcall('DEL',J)
+local P=redis.pcall('PEXPIRE',L,500)
+if type(P)=='table'then
+redis.pcall('DEL',L)
 return false
 end
 return true
 end
-local function O(P,Q)
-redis.pcall('RPUSH',P,Q)
-redis.pcall('PEXPIRE',P,'500')
+local function Q(R,S)
+redis.pcall('RPUSH',R,S)
+redis.pcall('PEXPIRE',R,'500')
 end
-local function R(H,I,J,S)
-local T=redis.pcall('GET',S)
-local U,V=string.match(type(T)=='string'and T or'','^(%d+000 0 01 0 )([1-9]%d+)$')
-if V then
+local function T(J,K,L,U)
+local V=redis.pcall('GET',U)
+local W,X=string.match(type(V)=='string'and V or'','^(%d+000 0 01 0 )([1-9]%d+)$')
+if X then
+redis.call('DEL',L)
+redis.call('SET',J,'handoff:'..X,'PX',500)
+redis.call('SET',U,W..'0','KEEPTTL')
+Q(L..':'..X,X)
+elseif not V or not I(J,K,L)then
 redis.call('DEL',J)
-redis.call('SET',H,'handoff:'..V,'PX',500)
-redis.call('SET',S,U..'0','KEEPTTL')
-O(J..':'..V,V)
-elseif not T or not G(H,I,J)then
-redis.call('DEL',H)
 end
 end
 if A then
-R(KEYS[1],KEYS[2],KEYS[3],KEYS[4])
+T(KEYS[1],KEYS[2],KEYS[3],KEYS[4])
 return 1
 end
-local function W(X)
+local function Y(E)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE',X,0,'GT')
+return redis.call('PEXPIRE',E,0,'GT')
 end
-local Y=redis.call('EXISTS',X)==1 and'NX'or'XX'
-local Z=redis.pcall('SET',X,'',Y)
-if Z and not string.find(Z.err,'OOM ')then
-redis.call('SET',X,'',Y)
+local Z=redis.call('EXISTS',E)==1 and'NX'or'XX'
+local A1=redis.pcall('SET',E,'',Z)
+if A1 and not string.find(A1.err,'OOM ')then
+redis.call('SET',E,'',Z)
 end
 end
-W(KEYS[1])
+Y(KEYS[1])
 local C=KEYS[2]and redis.pcall('GET',KEYS[2])
 if type(C)~='string'or#C>16 then
 C=''

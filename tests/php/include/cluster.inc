@@ -180,6 +180,10 @@ final class Cluster
 		foreach ($this->awake() as $node) {
 			wait_until(fn () => $this->view($node)[$index][1] !== [], 'every node knows the new master');
 		}
+		if (redis_is_before('6.2.8') && !redis_is_before('6.2')) {
+			// These versions leave the old master paused for ten seconds.
+			$master->connect()->must('CLIENT', 'UNPAUSE');
+		}
 		return $replica;
 	}
 

@@ -68,13 +68,14 @@ final class Traffic
 		array $client = [],
 		float $ttl = 20.0,
 		bool $confirm = false,
+		float $wait = 10.0,
 	) {
 		$this->folder = "$keeper->dir/traffic-" . bin2hex(random_bytes(4));
 		mkdir($this->folder);
 		$workers = (int) (getenv('TEST_WORKERS') ?: 12);
 		for ($i = 0; $i < $workers; $i++) {
 			$this->workers[] = new Worker(waiting_prelude() . self::CODE, [
-				'who' => "w$i", 'wait' => $i % 2 * 10.0, 'names' => $names, 'folder' => $this->folder,
+				'who' => "w$i", 'wait' => $i % 2 * $wait, 'names' => $names, 'folder' => $this->folder,
 				'client' => ['servers' => $dsns[$i % count($dsns)]] + $client, 'ttl' => $ttl, 'confirm' => $confirm,
 			]);
 		}
@@ -95,7 +96,8 @@ final class Traffic
 	{
 		$master = $owner();
 		// A call without a wait may take two timeouts: usually longer than it takes to have another master.
-		$traffic = new self($master, $dsns, $names, ['timeout' => 3.0], self::LEASE, true);
+		// A wait must outlast the failover, for which sentinels of Redis 6 need up to 20 s.
+		$traffic = new self($master, $dsns, $names, ['timeout' => 3.0], self::LEASE, true, redis_is_before('7.0') ? 60.0 : 10.0);
 		$fence = fn (): int => is_string($stored = $owner()->connect()->command('GET', fence_key($names[0]))) ? (int) $stored : 0;
 		$before = $fence();
 		wait_until(fn () => $fence() > $before, "$way: locks are taken");

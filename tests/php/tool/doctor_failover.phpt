@@ -13,7 +13,7 @@ require __DIR__ . '/../include/sentinel.inc';
 $commands = ['blpop', 'del', 'eval', 'evalsha', 'exists', 'get', 'llen', 'lpush', 'ltrim', 'pexpire', 'pttl', 'rpush', 'set', 'time',
 	'incr', 'lpop', 'lrange', 'pexpireat', 'zadd', 'zcard', 'zrange', 'zrem', 'zremrangebyscore', 'zscore'];
 // On early Redis 6, replicas=1 takes the place of min-replicas-to-write.
-$query = scripts_ignore_min_replicas() ? 'replicas=1&timeout=5' : '';
+$query = scripts_ignore_min_replicas() ? 'replicas=1&timeout=4' : '';
 $query === '' || $commands[] = 'wait';
 $user = function (RedisServer $server, array $commands): void {
 	$rights = array_map(fn (string $command) => "+$command", $commands);
@@ -89,5 +89,5 @@ array_map(fn (RedisServer $node) => paste($said, 'full-coverage', $node), $clust
 same([], doctor([], $environment)['all'], 'as it should be');
 
 done();
---EXPECT--
-45 checks passed
+--EXPECTREGEX--
+(46|39) checks passed

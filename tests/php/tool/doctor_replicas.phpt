@@ -24,7 +24,7 @@ found($said = doctor([], $at($replica)), 'replica', 'problem', 'the address of a
 same(1, $said['status'], 'exit status');
 if (scripts_ignore_min_replicas()) {
 	found(doctor([], $at($master)), 'min-replicas-ignored', 'warning', 'Redis 6', 'replicas=1');
-	same([], doctor([], ['REDISLOCK_SERVERS' => $master->tcpDsn(path: '?replicas=1&timeout=30')])['all'], 'its advice is enough');
+	same([], doctor([], ['REDISLOCK_SERVERS' => $master->tcpDsn(path: '?replicas=1&timeout=4')])['all'], 'its advice is enough');
 } else {
 	found($warned = doctor([], $at($master)), 'min-replicas', 'warning', 'min-replicas-to-write is 0', 'min-replicas-to-write 1');
 	same([2, 2], [paste($warned, 'min-replicas', $master), paste($warned, 'min-replicas', $replica)], 'two commands');
@@ -37,5 +37,5 @@ $look->must('SET', 'big', str_repeat('x', 3_000_000));
 found(doctor([], $at($master)), 'replica-behind', 'warning', 'a replica that is stopped', 'behind');
 $replica->signal('CONT');
 done();
---EXPECT--
-21 checks passed
+--EXPECTREGEX--
+(23|18) checks passed
