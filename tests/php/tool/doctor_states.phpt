@@ -57,7 +57,7 @@ $busy->read();
 same([], doctor([], $at($master->dsn()))['all'], 'and then nothing is wrong');
 
 // A snapshot that fails: its folder is gone.
-$gone = RedisServer::start(['save' => '3600 1', 'enable-protected-configs' => 'yes']);
+$gone = RedisServer::start(['save' => ['3600', '1'], 'enable-protected-configs' => 'yes']);
 $look = $gone->connect();
 mkdir("$gone->dir/data");
 $look->must('CONFIG', 'SET', 'dir', "$gone->dir/data");
