@@ -31,7 +31,7 @@ function script_lines(string $file, array &$included): array
 }
 
 /**
- * Shortens local names and drops spaces. A release that nobody waits for sends its whole text: the server hashes it each
+ * Shortens names and drops spaces. A release that nobody waits for sends its whole text: the server hashes it each
  * time, and it takes room from the other releases that a stalled server can buffer.
  *
  * @param list<string> $lines
@@ -41,17 +41,20 @@ function minified(array $lines): array
 {
 	$text = implode("\n", $lines);
 	$code = preg_replace("/'[^'\n]*'/", "''", $text);
-	if (preg_match('/["\\\\]|--|\[\[|\{[^}]*\w = |\b[A-Z]\d?\b/', $code, $found)) {
+	if (preg_match('/["\\\\]|--|\[\[|\{[^}]*\w = |\b[A-Zcpka]\d?\b/', $code, $found)) {
 		throw new RuntimeException("cannot minify a script that contains $found[0]");
 	}
 	preg_match_all('/^local (?:function )?\K[\w, (]+/m', $code, $declarations);
+	$aliases = ['redis.call' => 'c', 'redis.pcall' => 'p', 'KEYS' => 'k', 'ARGV' => 'a'];
 	$short = [];
 	foreach (preg_split('/\W+/', implode(' ', $declarations[0]), flags: PREG_SPLIT_NO_EMPTY) as $name) {
 		$short[$name] ??= chr(ord('A') + count($short) % 26) . (intdiv(count($short), 26) ?: '');
 	}
 	// Strings and fields stay. So does a space between two words, or where a number or a comment would result.
-	$token = "/'[^'\n]*'|[.:]?\w+|(?<=\w) (?=\w)|(?<=\d) (?=\.)|(?<=-) (?=-)|( )/";
-	return explode("\n", preg_replace_callback($token, fn (array $found) => isset($found[1]) ? '' : $short[$found[0]] ?? $found[0], $text));
+	$token = "/'[^'\n]*'|redis\.p?call\b|[.:]?\w+|(?<=\w) (?=\w)|(?<=\d) (?=\.)|(?<=-) (?=-)|( )/";
+	$short += $aliases;
+	$text = preg_replace_callback($token, fn (array $found) => isset($found[1]) ? '' : $short[$found[0]] ?? $found[0], $text);
+	return ['local ' . implode(',', $aliases) . '=' . implode(',', array_keys($aliases)), ...explode("\n", $text)];
 }
 
 /** @return list<string> */

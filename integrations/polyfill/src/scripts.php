@@ -2276,86 +2276,87 @@ end
 return {0, redis.call('PTTL', KEYS[1])}
 LUA,
 'release' => <<<'LUA'
-local A=redis.call('GET',KEYS[1])==ARGV[1]
-local B=ARGV[2]or''
+local c,p,k,a=redis.call,redis.pcall,KEYS,ARGV
+local A=c('GET',k[1])==a[1]
+local B=a[2]or''
 if A and B~=''then
-local C=redis.pcall('GET',KEYS[2])
-A=type(C)~='string'or C==B or C==ARGV[3]
-or(ARGV[3]=='smaller'and#C<=16 and(tonumber(C)or math.huge)<tonumber(B))
+local C=p('GET',k[2])
+A=type(C)~='string'or C==B or C==a[3]
+or(a[3]=='smaller'and#C<=16 and(tonumber(C)or math.huge)<tonumber(B))
 end
-local D=A and(not KEYS[4]or redis.call('EXISTS',KEYS[4])==0)
-if A and ARGV[4]then
-local E=KEYS[2]and#KEYS[2]==#KEYS[1]+18 and'{'..KEYS[1]..'}:redislock:details'
+local D=A and(not k[4]or c('EXISTS',k[4])==0)
+if A and a[4]then
+local E=k[2]and#k[2]==#k[1]+18 and'{'..k[1]..'}:redislock:details'
 if not E then
 local function F(G)
-local H=string.find(KEYS[1],'{',1,true)and string.match(KEYS[1],'^[^{]*{([^}]+)}')
-return'{'..(H or KEYS[1])..'}:redislock:'..G..(H and':'..KEYS[1]or'')
+local H=string.find(k[1],'{',1,true)and string.match(k[1],'^[^{]*{([^}]+)}')
+return'{'..(H or k[1])..'}:redislock:'..G..(H and':'..k[1]or'')
 end
 E=F('details')
 end
-if tonumber(redis.pcall('DEL',E,D and KEYS[1]or E))and D then
+if tonumber(p('DEL',E,D and k[1]or E))and D then
 return 1
 end
 end
 if D then
-redis.call('DEL',KEYS[1])
+c('DEL',k[1])
 return 1
 end
 local function I(J,K,L)
-local M=redis.pcall('GET',K)
+local M=p('GET',K)
 if type(M)~='string'or#M>16 then
 M='0'
 end
-local N=redis.pcall('SET',J,'handoff:'..M,'PX',500)
+local N=p('SET',J,'handoff:'..M,'PX',500)
 if N.err then
 return false
 end
-local O=redis.pcall('RPUSH',L,M)
+local O=p('RPUSH',L,M)
 if type(O)~='number'then
 return false
 end
 if O>1 then
-redis.pcall('LTRIM',L,-1,-1)
+p('LTRIM',L,-1,-1)
 end
-local P=redis.pcall('PEXPIRE',L,500)
+local P=p('PEXPIRE',L,500)
 if type(P)=='table'then
-redis.pcall('DEL',L)
+p('DEL',L)
 return false
 end
 return true
 end
 local function Q(R,S)
-redis.pcall('RPUSH',R,S)
-redis.pcall('PEXPIRE',R,'500')
+p('RPUSH',R,S)
+p('PEXPIRE',R,'500')
 end
 local function T(J,K,L,U)
-local V=redis.pcall('GET',U)
+local V=p('GET',U)
 local W,X=string.match(type(V)=='string'and V or'','^(%d+000 0 01 0 )([1-9]%d+)$')
 if X then
-redis.call('DEL',L)
-redis.call('SET',J,'handoff:'..X,'PX',500)
-redis.call('SET',U,W..'0','KEEPTTL')
+c('DEL',L)
+c('SET',J,'handoff:'..X,'PX',500)
+c('SET',U,W..'0','KEEPTTL')
 Q(L..':'..X,X)
 elseif not V or not I(J,K,L)then
-redis.call('DEL',J)
+c('DEL',J)
 end
 end
 if A then
-T(KEYS[1],KEYS[2],KEYS[3],KEYS[4])
+T(k[1],k[2],k[3],k[4])
 return 1
 end
 local function Y(E)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE',E,0,'GT')
+return c('PEXPIRE',E,0,'GT')
 end
-local Z=redis.call('EXISTS',E)==1 and'NX'or'XX'
-local A1=redis.pcall('SET',E,'',Z)
+local Z=c('EXISTS',E)==1 and'NX'or'XX'
+local A1=p('SET',E,'',Z)
 if A1 and not string.find(A1.err,'OOM ')then
-redis.call('SET',E,'',Z)
+c('SET',E,'',Z)
 end
 end
-Y(KEYS[1])
-local C=KEYS[2]and redis.pcall('GET',KEYS[2])
+Y(k[1])
+local C=k[2]and p('GET',k[2])
 if type(C)~='string'or#C>16 then
 C=''
 end
