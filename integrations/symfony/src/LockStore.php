@@ -219,8 +219,10 @@ final class LockStore implements BlockingStoreInterface, BlockingSharedLockStore
 
 	private function mutex(Key $key, Holding $holding, float $lease): Mutex
 	{
+		// First, because it explains a missing extension.
+		$client = $this->client();
 		$name = LockName::fit((string) $key);
-		return $holding->task?->lock($this->client(), $name, $lease) ?? $this->client()->lock($name, $lease, false);
+		return $holding->task?->lock($client, $name, $lease) ?? $client->lock($name, $lease, false);
 	}
 
 	private function renew(Key $key, Holding $holding, float $lease): bool
