@@ -46,7 +46,7 @@ final class RedisDsn
 
 		$place = str_starts_with($address, '//') ? substr($address, 2) : $address;
 		// A socket path may contain "@", and a login that `auth` replaces may contain "/".
-		$at = $scheme === 'unix' && $auth === [] ? strrpos(explode('/', $place)[0], '@') : strrpos($place, $scheme === 'unix' ? '@/' : '@');
+		$at = $scheme === 'unix' && $auth === [] ? strrpos(explode('/', $place)[0], '@') : strrpos("$place/", $scheme === 'unix' ? '@/' : '@');
 		[$login, $host] = $at === false ? ['', $place] : [substr($place, 0, $at), substr($place, $at + 1)];
 		// For sentinels `auth` is theirs; the servers have the same one if there is no other.
 		if ($auth !== [] && ($login === '' || $sentinel === null)) {
