@@ -33,10 +33,12 @@ static inline rl_slice rl_dsn_skip(rl_slice text, size_t count)
 /* Returns the text before the first separator and leaves the text after it. Without one, rest->data becomes NULL. */
 static inline rl_slice rl_dsn_split(rl_slice *rest, char separator)
 {
-	const char *found = rest->length == 0 ? NULL : memchr(rest->data, separator, rest->length);
-	rl_slice head = found == NULL ? *rest : rl_slice_make(rest->data, (size_t) (found - rest->data));
+	rl_slice head = rl_slice_make(rest->data, 0);
 
-	*rest = found == NULL ? rl_slice_make(NULL, 0) : rl_dsn_skip(*rest, head.length + 1);
+	while (head.length < rest->length && rest->data[head.length] != separator) {
+		head.length++;
+	}
+	*rest = head.length < rest->length ? rl_dsn_skip(*rest, head.length + 1) : rl_slice_make(NULL, 0);
 	return head;
 }
 
