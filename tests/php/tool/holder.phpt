@@ -24,7 +24,7 @@ same(0, tool(['run', '--at-least', '600', 'cron', 'true', __FILE__, 's3cret'])['
 same(substr('true ' . __FILE__, 0, 200), tool_json(['ls', 'cron'])[0]['details']['label'], 'a script is named');
 same(64, tool(['run', '--at-least', 'soon', 'cron', 'true'])['status'], 'not a number');
 
-$lock = client()->lock('watched', 600.0);
+$lock = client(timeout: 20.0, connectTimeout: 20.0)->lock('watched', 600.0);
 $lock->acquire();
 $watch = new Tool(['watch', '--json', 'watched']);
 $watch->line();
@@ -35,7 +35,7 @@ unset($watch);
 $label = "report\e]0;x\x07\n\xff";
 $running = new Tool(['run', '--ttl', '600', '--label', $label, 'job', 'sh', '-c', 'echo up; cat']);
 $running->line();
-$permit = client()->semaphore('api:{1}', 5, 600.0, 2, label: $label);
+$permit = client(timeout: 20.0, connectTimeout: 20.0)->semaphore('api:{1}', 5, 600.0, 2, label: $label);
 $permit->acquire();
 foreach (['job' => $running->pid, 'api:{1}' => getmypid()] as $name => $pid) {
 	foreach ([['ls'], ['inspect'], ['top', '--count', '1', '-i', '0.1']] as $command) {
