@@ -33,6 +33,10 @@ bool rl_quorum_node_key(const rl_client *client, rl_buffer *key)
 static void build_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence)
 {
 	rl_command_release_on_node(command, keys, token, fence, 0);
+	/* A quorum has no waiters to wake. Without their keys, more releases fit into the buffer of a node that hangs. */
+	if (command->key_count > 2) {
+		command->key_count = 2;
+	}
 }
 
 static void build(rl_round *round, int i, rl_question which, rl_command *command)
