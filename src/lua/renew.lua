@@ -4,14 +4,18 @@
 -- ARGV  1 token   2 lease in ms   3 if present: also renew the details
 -- Answers {1, what is left of the lease in ms}. {0}: the token does not hold the lock.
 --include lib/version.lua
---include lib/extend.lua
 
 if redis.call('GET', KEYS[1]) == ARGV[1] then
 	if ARGV[3] then
 		--include lib/expire_details.lua
 		expire_details(math.max(redis.call('PTTL', KEYS[1]), tonumber(ARGV[2])))
 	end
-	if extend(KEYS[1], ARGV[2]) then
+	-- The usual case comes before the functions, because creating one costs nearly as much as a command.
+	if redis7 and redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then
+		return {1, ARGV[2]}
+	end
+	--include lib/extend.lua
+	if not redis7 and extend(KEYS[1], ARGV[2]) then
 		return {1, ARGV[2]}
 	end
 	--include lib/replicate.lua

@@ -2373,13 +2373,6 @@ if old then
 return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')
 end
 end
-local function extend(key, lease)
-if redis7 then
-return redis.call('PEXPIRE', key, lease, 'GT') == 1
-end
-local left = redis.call('PTTL', key)
-return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1
-end
 if redis.call('GET', KEYS[1]) == ARGV[1] then
 if ARGV[3] then
 local function helper_key(kind)
@@ -2395,7 +2388,17 @@ end
 end
 expire_details(math.max(redis.call('PTTL', KEYS[1]), tonumber(ARGV[2])))
 end
-if extend(KEYS[1], ARGV[2]) then
+if redis7 and redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then
+return {1, ARGV[2]}
+end
+local function extend(key, lease)
+if redis7 then
+return redis.call('PEXPIRE', key, lease, 'GT') == 1
+end
+local left = redis.call('PTTL', key)
+return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1
+end
+if not redis7 and extend(KEYS[1], ARGV[2]) then
 return {1, ARGV[2]}
 end
 local function replicate(key)

@@ -2803,8 +2803,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RENEW] = {
 		"renew",
-		"81725f85b11294ea9109347dfa944c31f908e9ad",
-		2016,
+		"f5f1bf794e901e93e4b6155bc9d0a9ab97b86125",
+		2125,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -2814,13 +2814,6 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"if old then\n"
 		"return redis.error_reply('ERR this server is Redis ' .. old .. ', and redislock needs Redis 6.0 or newer')\n"
 		"end\n"
-		"end\n"
-		"local function extend(key, lease)\n"
-		"if redis7 then\n"
-		"return redis.call('PEXPIRE', key, lease, 'GT') == 1\n"
-		"end\n"
-		"local left = redis.call('PTTL', key)\n"
-		"return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1\n"
 		"end\n"
 		"if redis.call('GET', KEYS[1]) == ARGV[1] then\n"
 		"if ARGV[3] then\n"
@@ -2837,7 +2830,17 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"expire_details(math.max(redis.call('PTTL', KEYS[1]), tonumber(ARGV[2])))\n"
 		"end\n"
-		"if extend(KEYS[1], ARGV[2]) then\n"
+		"if redis7 and redis.call('PEXPIRE', KEYS[1], ARGV[2], 'GT') == 1 then\n"
+		"return {1, ARGV[2]}\n"
+		"end\n"
+		"local function extend(key, lease)\n"
+		"if redis7 then\n"
+		"return redis.call('PEXPIRE', key, lease, 'GT') == 1\n"
+		"end\n"
+		"local left = redis.call('PTTL', key)\n"
+		"return left >= 0 and left < tonumber(lease) and redis.call('PEXPIRE', key, lease) == 1\n"
+		"end\n"
+		"if not redis7 and extend(KEYS[1], ARGV[2]) then\n"
 		"return {1, ARGV[2]}\n"
 		"end\n"
 		"local function replicate(key)\n"
