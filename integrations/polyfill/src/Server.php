@@ -86,7 +86,8 @@ final class Server
 		try {
 			$answer = $this->send($connection, $words) ?? throw new UncertainException("{$this->dsn->display}: no answer");
 		} catch (ServerException $refusal) {
-			$answer = null;
+			// After a long command without a login, the server closes the connection.
+			$answer = $refusal->redisCode === 'NOAUTH' ? throw $refusal : null;
 		}
 		self::$idle[$pool][] = $connection;
 		return $answer ?? throw $refusal;

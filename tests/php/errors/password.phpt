@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/../include/shared.inc';
+require __DIR__ . '/../include/fault_proxy.inc';
 
 $server = RedisServer::start(['requirepass' => 'right'], tcp: true);
 $calls = fn (RedisLock\Client $client): array => [
@@ -38,7 +39,13 @@ foreach ([$server->dsn(':right'), $server->tcpDsn(':right'), $server->dsn('defau
 // A server that asks for none, and gets one.
 $open = RedisServer::start();
 throws(RedisLock\ServerException::class, fn () => (new RedisLock\Client($open->dsn('nobody:x'), 'test:'))->lock('job')->acquire(), 'a user that does not exist');
+// The server closes the connection after this answer. The next call must not use it, however late that shows.
+$proxy = FaultProxy::before($open);
+$proxy->onCommand('acquire', 'answer', bytes: "-ERR Protocol error: unauthenticated multibulk length\r\n");
+$client = $proxy->client(timeout: 30.0);
+server_error('NOAUTH', fn () => $client->lock('job')->acquire(), 'a long command without a password');
+$proxy->waitClients(0);
 done();
 ?>
 --EXPECT--
-95 checks passed
+97 checks passed
