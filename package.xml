@@ -525,6 +525,7 @@ See CHANGELOG.md.
   <file name="tests/php/ownership/chosen_token.phpt" role="test"/>
   <file name="tests/php/ownership/detach_attach.phpt" role="test"/>
   <file name="tests/php/ownership/expired_and_taken.phpt" role="test"/>
+  <file name="tests/php/ownership/last_millisecond.phpt" role="test"/>
   <file name="tests/php/ownership/local_clock.phpt" role="test"/>
   <file name="tests/php/ownership/no_io.phpt" role="test"/>
   <file name="tests/php/ownership/release_unconfirmed.phpt" role="test"/>

@@ -269,7 +269,7 @@ return left
 end
 local function require_master(key)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE', key, 0, 'GT')
+return redis.call('PEXPIRE', key, '-60000', 'GT')
 end
 local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
 local refused = redis.pcall('SET', key, '', never)
@@ -354,7 +354,7 @@ end
 end
 local function require_master(key)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE', key, 0, 'GT')
+return redis.call('PEXPIRE', key, '-60000', 'GT')
 end
 local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
 local refused = redis.pcall('SET', key, '', never)
@@ -406,7 +406,7 @@ return left
 end
 local function require_master(key)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE', key, 0, 'GT')
+return redis.call('PEXPIRE', key, '-60000', 'GT')
 end
 local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
 local refused = redis.pcall('SET', key, '', never)
@@ -473,7 +473,7 @@ return true
 end
 local function require_master(key)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE', key, 0, 'GT')
+return redis.call('PEXPIRE', key, '-60000', 'GT')
 end
 local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
 local refused = redis.pcall('SET', key, '', never)
@@ -1760,7 +1760,7 @@ return left
 end
 local function require_master(key)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE', key, 0, 'GT')
+return redis.call('PEXPIRE', key, '-60000', 'GT')
 end
 local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
 local refused = redis.pcall('SET', key, '', never)
@@ -2347,7 +2347,7 @@ return 1
 end
 local function Y(E)
 if redis.REDIS_VERSION_NUM then
-return c('PEXPIRE',E,0,'GT')
+return c('PEXPIRE',E,'-60000','GT')
 end
 local Z=c('EXISTS',E)==1 and'NX'or'XX'
 local A1=p('SET',E,'',Z)
@@ -2417,7 +2417,7 @@ return {1, ARGV[2]}
 end
 local function require_master(key)
 if redis.REDIS_VERSION_NUM then
-return redis.call('PEXPIRE', key, 0, 'GT')
+return redis.call('PEXPIRE', key, '-60000', 'GT')
 end
 local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'
 local refused = redis.pcall('SET', key, '', never)

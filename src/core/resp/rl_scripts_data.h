@@ -221,8 +221,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_ATTACH] = {
 		"attach",
-		"000d08924100b6139c3c48b574bddee6024290d2",
-		4035,
+		"da7e7f8eba09747cc37ee016fa4c87296031f83a",
+		4042,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -303,7 +303,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function require_master(key)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"return redis.call('PEXPIRE', key, '-60000', 'GT')\n"
 		"end\n"
 		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
 		"local refused = redis.pcall('SET', key, '', never)\n"
@@ -341,8 +341,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_FORCE_RELEASE] = {
 		"force_release",
-		"460e8a5fabe986322c9b5836357fecb3b2668ae6",
-		2349,
+		"bc47520e75d2015ede0b50dfdb6bd15f03978efc",
+		2356,
 		"local function helper_key(kind)\n"
 		"local tag = string.find(KEYS[1], '{', 1, true) and string.match(KEYS[1], '^[^{]*{([^}]+)}')\n"
 		"return '{' .. (tag or KEYS[1]) .. '}:redislock:' .. kind .. (tag and ':' .. KEYS[1] or '')\n"
@@ -391,7 +391,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function require_master(key)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"return redis.call('PEXPIRE', key, '-60000', 'GT')\n"
 		"end\n"
 		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
 		"local refused = redis.pcall('SET', key, '', never)\n"
@@ -414,8 +414,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_HOLD] = {
 		"hold",
-		"bf92bccf4375ed61070b633c46f2036011311870",
-		2031,
+		"9bd25f49e2ca30673ad70d7aa2eb3197406f5f43",
+		2038,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -446,7 +446,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function require_master(key)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"return redis.call('PEXPIRE', key, '-60000', 'GT')\n"
 		"end\n"
 		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
 		"local refused = redis.pcall('SET', key, '', never)\n"
@@ -476,8 +476,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_INSPECT] = {
 		"inspect",
-		"5d297cc7eed11640e3dd777b77235763cd2eb0d9",
-		4442,
+		"9d831f3dcdd562d2d0b76cf4240a7b4b6043c5bb",
+		4449,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -516,7 +516,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function require_master(key)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"return redis.call('PEXPIRE', key, '-60000', 'GT')\n"
 		"end\n"
 		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
 		"local refused = redis.pcall('SET', key, '', never)\n"
@@ -1774,8 +1774,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_PERMIT_RENEW] = {
 		"permit_renew",
-		"560af9dbbd4e70fc0b2b6b6ba11b3e93a0ee49c8",
-		3525,
+		"6289aea561112f335ece170c670e252f43af25cf",
+		3532,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -1821,7 +1821,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function require_master(key)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"return redis.call('PEXPIRE', key, '-60000', 'GT')\n"
 		"end\n"
 		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
 		"local refused = redis.pcall('SET', key, '', never)\n"
@@ -2459,8 +2459,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_QUORUM_ATTACH] = {
 		"quorum_attach",
-		"6ebced4c970a7f9eedfdf1289f4b9259e9fb09ea",
-		3629,
+		"c24b15071d2caf0732db480df5772b5d9778f5e7",
+		3636,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -2539,7 +2539,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function require_master(key)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"return redis.call('PEXPIRE', key, '-60000', 'GT')\n"
 		"end\n"
 		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
 		"local refused = redis.pcall('SET', key, '', never)\n"
@@ -2623,8 +2623,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RAISE] = {
 		"raise",
-		"a6db1e45be181e13619daf2e381e191bb5ae8986",
-		3050,
+		"52f7d48d75c3999b684a474bde238c5b410ed2d4",
+		3057,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -2659,7 +2659,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function require_master(key)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"return redis.call('PEXPIRE', key, '-60000', 'GT')\n"
 		"end\n"
 		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
 		"local refused = redis.pcall('SET', key, '', never)\n"
@@ -2713,8 +2713,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RELEASE] = {
 		"release",
-		"402a4f192e364f23e180da20fce3147202c1d037",
-		1726,
+		"6ea2759b911e4ce6f0af0783551469272c9a5398",
+		1733,
 		"local c,p,k,a=redis.call,redis.pcall,KEYS,ARGV\n"
 		"local A=c('GET',k[1])==a[1]\n"
 		"local B=a[2]or''\n"
@@ -2786,7 +2786,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function Y(E)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return c('PEXPIRE',E,0,'GT')\n"
+		"return c('PEXPIRE',E,'-60000','GT')\n"
 		"end\n"
 		"local Z=c('EXISTS',E)==1 and'NX'or'XX'\n"
 		"local A1=p('SET',E,'',Z)\n"
@@ -2803,8 +2803,8 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 	},
 	[RL_SCRIPT_RENEW] = {
 		"renew",
-		"f5f1bf794e901e93e4b6155bc9d0a9ab97b86125",
-		2125,
+		"6d4966676f11ff9fa81f36d750f90c371aa444f6",
+		2132,
 		"local redis7 = redis.REDIS_VERSION_NUM\n"
 		"if not redis7 then\n"
 		"if redis.replicate_commands then\n"
@@ -2859,7 +2859,7 @@ static const rl_script scripts[RL_SCRIPT_COUNT] = {
 		"end\n"
 		"local function require_master(key)\n"
 		"if redis.REDIS_VERSION_NUM then\n"
-		"return redis.call('PEXPIRE', key, 0, 'GT')\n"
+		"return redis.call('PEXPIRE', key, '-60000', 'GT')\n"
 		"end\n"
 		"local never = redis.call('EXISTS', key) == 1 and 'NX' or 'XX'\n"
 		"local refused = redis.pcall('SET', key, '', never)\n"
