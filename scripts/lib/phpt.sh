@@ -142,5 +142,5 @@ take_phpt_results() {
 			*) fail "$label: $file" "$status"; failed=1 ;;
 		esac
 	done <"$work/phpt.tsv"
-	[ $failed -eq 0 ] || sed -n '/^Running selected tests/,/^Number of tests/p' "$work/phpt.log" | grep -vE '^(SKIP|Running|Spawning|Number of|=+$|$)' | head -n 300 | sed 's/^/       /' || true
+	[ $failed -eq 0 ] || sed -n '/^Running selected tests/,/^Number of tests/p' "$work/phpt.log" | grep -vE '^(SKIP|Running|Spawning|Number of|=+$|$)' | head -n 300 | failure_output || true
 }

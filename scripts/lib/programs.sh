@@ -53,6 +53,7 @@ take_program() {
 		skip "$name" "$(tail -n 1 "$file.log")"
 	else
 		fail "$name" "exit status $status"
+		tail -n 25 "$file.log" | cut -c1-240 | failure_output >/dev/null
 		lines=60
 	fi
 	printf '   %s, %s s\n' "$name" "$seconds"

@@ -16,6 +16,12 @@ fail() {
 	printf '  FAIL %s%s\n' "$1" "${2:+: $2}"
 }
 
+# Prints the output of a failed test. The summary repeats its start, because a log may be cut down to its end.
+failure_output() {
+	sed 's/^/       /' | tee "$results.last"
+	head -n 25 "$results.last" >>"$results.output"
+}
+
 # A skip is a failure unless somebody wrote down that this reason is all right: a test nobody notices missing is none.
 skip() {
 	local pattern
@@ -38,13 +44,14 @@ check() {
 		pass "$name"
 	else
 		fail "$name"
-		printf '%s\n' "${said:-(it said nothing)}" | sed 's/^/       /'
+		printf '%s\n' "${said:-(it said nothing)}" | failure_output
 	fi
 }
 
 # merge_results NAME FILE: adds what another run wrote with --results. A run that ends early writes nothing.
 merge_results() {
 	if [ -s "$2" ]; then cat "$2" >>"$results"; else fail "$1" "it gave no results"; fi
+	[ ! -f "$2.output" ] || cat "$2.output" >>"$results.output"
 }
 
 count() { awk -F'\t' -v status="$1" '$1 == status { n++ } END { print n + 0 }' "$results"; }
@@ -71,6 +78,7 @@ summary() {
 	fi
 	if [ "$failed" -gt 0 ]; then
 		printf '== failed\n'
+		[ ! -f "$results.output" ] || sed 's/^ */   | /' "$results.output"
 		awk -F'\t' '$1 == "FAIL" { print "   " $2 ($3 == "" ? "" : ": " $3) }' "$results"
 	fi
 	printf '\n%s passed, %s failed, %s skipped\n' "$passed" "$failed" "$skipped"
