@@ -314,7 +314,7 @@ static int64_t leave_until(const rl_waiter *waiter)
 	return rl_clock_earlier(rl_waiter_now(waiter) + LEAVE_US, waiter->call->end);
 }
 
-bool rl_waiter_hang_up(rl_waiter *waiter)
+static bool hang_up(rl_waiter *waiter, int64_t until)
 {
 	const rl_reply *reply;
 	rl_progress progress;
@@ -323,8 +323,16 @@ bool rl_waiter_hang_up(rl_waiter *waiter)
 		return false;
 	}
 	rl_connection_hang_up(waiter->blocked);
-	progress = await_answer(waiter, &reply, leave_until(waiter));
+	progress = await_answer(waiter, &reply, until);
 	return take_last_answer(waiter, progress, reply, false);
+}
+
+bool rl_waiter_hang_up(rl_waiter *waiter)
+{
+	const int64_t now = rl_waiter_now(waiter);
+
+	/* A new connection is refused until the server has closed this one, so that gets half of the time left. */
+	return hang_up(waiter, now + (waiter->call->end - now) / 2);
 }
 
 /*
@@ -347,5 +355,6 @@ bool rl_waiter_step_out(rl_waiter *waiter)
 		progress = await_answer(waiter, &reply, until);
 	}
 	/* One connection is kept. The other one may still owe the answer to our leaving, so it is that one. */
-	return progress == RL_PENDING ? rl_waiter_hang_up(waiter) : take_last_answer(waiter, progress, reply, !asked);
+	return progress == RL_PENDING ? hang_up(waiter, leave_until(waiter))
+		: take_last_answer(waiter, progress, reply, !asked);
 }

@@ -1,0 +1,36 @@
+--TEST--
+A wait on a full server ends with null although the server is slow to close the waiter's connection
+--EXTENSIONS--
+redislock
+--SKIPIF--
+<?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--FILE--
+<?php
+require __DIR__ . '/../include/process.inc';
+require __DIR__ . '/waiting.inc';
+
+$queue = new Queue(['maxclients' => '3']);
+$holder = $queue->server->client(prefix())->lock('job', 600.0);
+$holder->acquire();
+$waiter = $queue->waiter('waiter', 0.6, client: ['connectTimeout' => 30.0, 'timeout' => 30.0]);
+wait_until(fn () => $queue->redis->info('clients')['connected_clients'] === '3', 'the server is full');
+
+// The pauses aim at the race, and the result must be the same if they miss it. The last try connects to a stopped
+// server. The server refuses that connection, and is stopped again before the waiter closes its first one.
+usleep(300_000);
+$queue->server->signal('STOP');
+usleep(400_000);
+$waiter->signal('STOP');
+$queue->server->signal('CONT');
+$queue->redis->must('PING');
+$queue->server->signal('STOP');
+// With a connection pending, the server accepts new ones before it reads the close.
+$stranger = $queue->server->connect();
+$waiter->signal('CONT');
+usleep(200_000);
+$queue->server->signal('CONT');
+
+same(['fence' => null, 'released' => null], array_diff_key($waiter->hear(), ['waited' => 0]), 'null, and no exception');
+done();
+--EXPECT--
+1 checks passed
