@@ -461,6 +461,7 @@ See CHANGELOG.md.
   <file name="tests/php/fibers/plain_loop.inc" role="test"/>
   <file name="tests/php/fibers/process_ends.phpt" role="test"/>
   <file name="tests/php/fibers/scheduler.phpt" role="test"/>
+  <file name="tests/php/fibers/short_holds.phpt" role="test"/>
   <file name="tests/php/fibers/shutdown.phpt" role="test"/>
   <file name="tests/php/holder/deployments.phpt" role="test"/>
   <file name="tests/php/holder/faults.phpt" role="test"/>

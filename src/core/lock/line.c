@@ -5,9 +5,11 @@
 
 #include <stdlib.h>
 
-/* A fiber in line resumes this often: it may have lost a lock that it holds, or the scheduler a wake-up. */
 enum {
-	RECHECK_US = RL_US_PER_S
+	/* A fiber in line resumes this often: it may have lost a lock that it holds, or the scheduler a wake-up. */
+	RECHECK_US = RL_US_PER_S,
+	/* How long the next fiber waits for a release in this thread before it queues in Redis, at two more commands. */
+	SHORT_HOLD_US = 2 * RL_US_PER_MS
 };
 
 /* On the heap, because a fatal error frees the stack of a fiber without unwinding it. */
@@ -22,6 +24,8 @@ typedef struct rl_line {
 	struct rl_line *next; /* in its bucket */
 	place *first, *last;
 	rl_endpoint *endpoint;
+	/* While a fiber of this line holds the lock, the first one does not try before this moment. */
+	int64_t try_at;
 	int process; /* a forked child must not wait behind its parent's fibers */
 	int limit;   /* as in Redis, a waiter with a lower limit does not hold back the others */
 	size_t key_length;
@@ -44,11 +48,13 @@ static bool is_same_database(const rl_endpoint *one, const rl_endpoint *other)
 		&& strcmp(one->sentinel != NULL ? one->sentinel : "", other->sentinel != NULL ? other->sentinel : "") == 0;
 }
 
-static rl_line *find(const rl_call *call, const rl_keys *keys)
+static rl_line *find(const rl_client *client, const rl_keys *keys)
 {
-	for (rl_line *line = *bucket_of(call->runtime->scheduler, keys->lock); line != NULL; line = line->next) {
+	const int process = rl_runtime_process(client->runtime);
+
+	for (rl_line *line = *bucket_of(client->runtime->scheduler, keys->lock); line != NULL; line = line->next) {
 		if (rl_slice_equal(rl_slice_make(line->key, line->key_length), keys->lock) && line->limit == keys->limit
-			&& line->process == call->process && is_same_database(line->endpoint, call->client->endpoint)) {
+			&& line->process == process && is_same_database(line->endpoint, client->endpoint)) {
 			return line;
 		}
 	}
@@ -59,7 +65,7 @@ static rl_line *find(const rl_call *call, const rl_keys *keys)
 static rl_line *find_or_add(const rl_call *call, const rl_keys *keys)
 {
 	rl_line **bucket = bucket_of(call->runtime->scheduler, keys->lock);
-	rl_line *line = find(call, keys);
+	rl_line *line = find(call->client, keys);
 
 	if (line != NULL) {
 		return line;
@@ -125,12 +131,12 @@ static void admit_readers(rl_line *line, place *admitted)
 /* A fiber also goes on if it cannot suspend, and at the end of its wait: every waiter makes a last try. */
 static void wait_until_first(rl_call *call, const rl_line *line, const place *own)
 {
-	while (line->first != own) {
+	for (;;) {
 		const int64_t moment = rl_runtime_now(call->runtime);
+		const int64_t next = line->first == own ? line->try_at : moment + RECHECK_US;
+		const int64_t until = rl_clock_earlier(call->wait_until, next);
 
-		if (moment >= call->wait_until
-			|| rl_call_suspend(call, NULL, rl_clock_earlier(call->wait_until, moment + RECHECK_US)) != RL_RESUMED
-			|| rl_call_interrupt(call)) {
+		if (moment >= until || rl_call_suspend(call, NULL, until) != RL_RESUMED || rl_call_interrupt(call)) {
 			return;
 		}
 	}
@@ -184,15 +190,29 @@ rl_status rl_line_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen)
 	if (status == RL_OK && own->reads && !was_admitted && own->scheduled.ticket[0] != '\0' && line->first == own) {
 		admit_readers(line, own);
 	}
+	/* A quorum has no queue, so a try right after each release would starve other processes. */
+	if (status == RL_OK && lock->keys.weight == 0 && call->client->node_count == 0) {
+		line->try_at = rl_runtime_now(call->runtime) + SHORT_HOLD_US;
+	}
 
 	call->scheduled = NULL;
 	return leave(line, own) ? status : RL_INTERRUPTED;
 }
 
+void rl_line_note_release(const rl_lock *lock, const rl_client *client)
+{
+	rl_line *line = find(client, &lock->keys);
+
+	if (line != NULL && rl_runtime_now(client->runtime) < line->try_at) {
+		line->try_at = 0;
+		client->runtime->scheduler->wake(line->first->scheduled.wait_id);
+	}
+}
+
 bool rl_line_exists(const rl_call *call, const rl_lock *locks, int count)
 {
 	for (int i = 0; call->runtime->scheduler != NULL && i < count; i++) {
-		if (find(call, &locks[i].keys) != NULL) {
+		if (find(call->client, &locks[i].keys) != NULL) {
 			return true;
 		}
 	}

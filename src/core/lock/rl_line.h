@@ -11,6 +11,9 @@
 /* rl_topology.acquire(), after waiting in line. The lock may be held although the result is RL_INTERRUPTED. */
 rl_status rl_line_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen);
 
+/* Lets the next fiber try at once. Only under a scheduler, whose code it may run. */
+void rl_line_note_release(const rl_lock *lock, const rl_client *client);
+
 /* Whether fibers are in line for any of these locks. */
 bool rl_line_exists(const rl_call *call, const rl_lock *locks, int count);
 
