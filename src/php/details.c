@@ -2,7 +2,6 @@
 
 #include "ext/standard/html.h"
 #include "php_network.h"
-#include "zend_smart_str.h"
 
 enum {
 	TEXT_MAX_BYTES = 200,
@@ -35,19 +34,14 @@ static size_t cut_length(const char *text, size_t length)
 zend_string *php_redislock_details_encode(const zend_string *label)
 {
 	char host[256] = "";
-	smart_str text = {0};
+	char head[sizeof(host) + NUMBER_MAX_DIGITS];
+	int length;
 
 	if (gethostname(host, sizeof(host) - 1) != 0) {
 		host[0] = '\0';
 	}
-	smart_str_appendc(&text, '~');
-	smart_str_append_long(&text, (zend_long) getpid());
-	smart_str_appendc(&text, ' ');
-	smart_str_appends(&text, host);
-	smart_str_appendc(&text, '\n');
-	smart_str_appendl(&text, ZSTR_VAL(label), cut_length(ZSTR_VAL(label), ZSTR_LEN(label)));
-	smart_str_0(&text);
-	return text.s;
+	length = snprintf(head, sizeof(head), "~%d %s\n", (int) getpid(), host);
+	return zend_string_concat2(head, (size_t) length, ZSTR_VAL(label), cut_length(ZSTR_VAL(label), ZSTR_LEN(label)));
 }
 
 /* Control characters, line separators, and what changes the direction of the text after it. */
