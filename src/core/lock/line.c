@@ -26,6 +26,9 @@ typedef struct rl_line {
 	rl_endpoint *endpoint;
 	/* While a fiber of this line holds the lock, the first one does not try before this moment. */
 	int64_t try_at;
+	/* If the last call to leave could not reach Redis: since when, until when, and why. Otherwise both times are 0. */
+	int64_t failing_since, failed_at;
+	rl_error failure;
 	int process; /* a forked child must not wait behind its parent's fibers */
 	int limit;   /* as in Redis, a waiter with a lower limit does not hold back the others */
 	size_t key_length;
@@ -142,6 +145,28 @@ static void wait_until_first(rl_call *call, const rl_line *line, const place *ow
 	}
 }
 
+/* The line shares an outage. Otherwise each fiber would block the loop for its own timeouts, one after the other. */
+static rl_status acquire(rl_line *line, rl_lock *lock, rl_call *call, const rl_slice *chosen)
+{
+	rl_status status;
+
+	if (line->failed_at >= call->wait_until) {
+		return rl_error_set(call->error, line->failure.status == RL_QUORUM ? RL_QUORUM : RL_CONNECTION,
+			"nothing was sent, because another fiber has just failed: %s", line->failure.message);
+	}
+	if (line->failing_since != 0) {
+		call->failing_since = line->failing_since > call->started ? line->failing_since : call->started;
+	}
+	status = call->client->topology->acquire(lock, call, chosen);
+	line->failing_since = line->failed_at = 0;
+	if (status == RL_CONNECTION || status == RL_UNCERTAIN || status == RL_QUORUM) {
+		line->failing_since = call->failing_since;
+		line->failed_at = rl_runtime_now(call->runtime);
+		line->failure = *call->error;
+	}
+	return status;
+}
+
 /* False: waking the next fiber has stopped the call. */
 static bool leave(rl_line *line, place *own)
 {
@@ -186,7 +211,7 @@ rl_status rl_line_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen)
 		own->scheduled.ticket[0] = '\0';
 	}
 	was_admitted = own->scheduled.ticket[0] != '\0';
-	status = call->stopped ? RL_INTERRUPTED : call->client->topology->acquire(lock, call, chosen);
+	status = call->stopped ? RL_INTERRUPTED : acquire(line, lock, call, chosen);
 	if (status == RL_OK && own->reads && !was_admitted && own->scheduled.ticket[0] != '\0' && line->first == own) {
 		admit_readers(line, own);
 	}
