@@ -33,11 +33,16 @@ bool rl_call_is_replaced(const rl_call *call)
 	const rl_endpoint *master;
 	rl_sentinels sentinels;
 
-	if (!rl_masters_can_change(call->client->masters) || !rl_masters_want_sentinels(call->client->masters, moment)) {
+	if (!rl_masters_can_change(call->client->masters) || rl_masters_is_cluster(call->client->masters)) {
 		return false;
 	}
-	rl_sentinels_ask(&sentinels, call->client, moment, call->end);
-	master = rl_sentinels_decide(&sentinels);
+	if (rl_masters_want_sentinels(call->client->masters, moment)) {
+		rl_sentinels_ask(&sentinels, call->client, moment, call->end);
+		master = rl_sentinels_decide(&sentinels);
+	} else {
+		/* Another fiber may have asked them. */
+		master = rl_masters_owner(call->client->masters, call->slot);
+	}
 	return master != NULL && master != call->server;
 }
 
