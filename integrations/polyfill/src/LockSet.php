@@ -67,7 +67,7 @@ final class LockSet implements MutexSet
 		}
 		foreach ($this->locks as $lock) {
 			// The first ones may have waited for long.
-			if ($lock->remaining() < $this->lease * 0.9 && !$lock->renew()) {
+			if ($lock->remaining() < $this->lease * 0.9 && !$lock->renew() && $lock->acquire() === null) {
 				return false;
 			}
 		}

@@ -87,6 +87,14 @@ static rl_status refresh(rl_lock_set *set, const rl_client *client, int64_t wait
 	if (set->count == 1 || rl_lock_set_remaining(set, client) >= lease_ms * RL_US_PER_MS * 9 / 10) {
 		return RL_OK;
 	}
+	/* Starting over would cost the turn at the later locks. A try without a wait cannot deadlock, in any order. */
+	for (int i = 0; i < set->count && now(client) < wait_until; i++) {
+		status = rl_lock_is_held(&set->locks[i], client) ? RL_OK
+			: rl_lock_acquire_until(&set->locks[i], client, 0, INT64_MAX, error);
+		if (status != RL_OK) {
+			return status != RL_INTERRUPTED && now(client) < wait_until ? RL_NO : status;
+		}
+	}
 	/* Failures are retried within the caller's wait, as those of an acquire are. */
 	rl_call_begin(&call, client, moment, moment < wait_until ? wait_until - moment : 0, set->locks[0].keys.lock, error);
 	do {
