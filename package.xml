@@ -458,6 +458,7 @@ See CHANGELOG.md.
   <file name="tests/php/fibers/loop.inc" role="test"/>
   <file name="tests/php/fibers/many_names.phpt" role="test"/>
   <file name="tests/php/fibers/order.phpt" role="test"/>
+  <file name="tests/php/fibers/outage.phpt" role="test"/>
   <file name="tests/php/fibers/plain_loop.inc" role="test"/>
   <file name="tests/php/fibers/process_ends.phpt" role="test"/>
   <file name="tests/php/fibers/scheduler.phpt" role="test"/>
@@ -552,6 +553,7 @@ See CHANGELOG.md.
   <file name="tests/php/permits/refused.phpt" role="test"/>
   <file name="tests/php/permits/semaphore.phpt" role="test"/>
   <file name="tests/php/permits/set_batches.phpt" role="test"/>
+  <file name="tests/php/permits/set_long_wait.phpt" role="test"/>
   <file name="tests/php/permits/several.phpt" role="test"/>
   <file name="tests/php/permits/shared.phpt" role="test"/>
   <file name="tests/php/permits/signal.phpt" role="test"/>
