@@ -5,6 +5,8 @@
 #include "../base/rl_buffer.h"
 #include "../base/rl_status.h"
 
+#include <stdint.h>
+
 enum { RL_KEYS_MAX_NAME = 1024 };
 
 /*
