@@ -167,6 +167,16 @@ final class TaskLeaseTest extends QueueTestCase
 		$this->assertSame([true, true, true], $free());
 	}
 
+	public function testZeroTurnsItOff(): void
+	{
+		config(['redislock.task_lease' => '0']);
+		$ran = false;
+		(new WithoutOverlapping('a'))->handle(new stdClass(), function () use (&$ran) {
+			$ran = true;
+		});
+		$this->assertTrue($ran);
+	}
+
 	public function testAnInvalidSetting(): void
 	{
 		config(['redislock.task_lease' => true]);

@@ -19,7 +19,7 @@ final class TaskLease
 
 	public static function isOn(): bool
 	{
-		return !in_array(config('redislock.task_lease'), [null, '', false], true);
+		return !in_array(config('redislock.task_lease'), [null, '', false, 0, 0.0, '0'], true);
 	}
 
 	/** @return float|null the self-renewing lease; null: take the lock for its whole expiry */
