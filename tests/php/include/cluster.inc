@@ -164,7 +164,14 @@ final class Cluster
 		$target ??= $this->nextMaster($source);
 		$reply = $source->connect()->command('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', $slot, $slot, 'NODE', $this->id($target));
 		$reply instanceof RespError && $target->connect()->must('CLUSTER', 'MIGRATION', 'IMPORT', $slot, $slot);
-		wait_until(fn () => $this->owner($key) === $target, "slot $slot has moved");
+		// The source ends its task only when it hears of the new owner, and refuses another migration until then.
+		$index = array_search($target, $this->nodes, true);
+		$hasSlot = fn (array $range) => $range[0] <= $slot && $slot <= $range[1];
+		foreach ($this->masters() as $node) {
+			wait_until(fn () => array_filter($this->view($node)[$index][1], $hasSlot) !== [], "slot $slot has moved");
+			$info = fn () => $node->connect()->must('CLUSTER', 'INFO');
+			wait_until(fn () => !preg_match('/migration_active_tasks:[1-9]/', $info()), 'the migration has ended');
+		}
 	}
 
 	/** A planned change of the master: the replica takes over when it has everything. Returns the new master. */
