@@ -83,7 +83,7 @@ function check_takeover(Worker $loser, Worker $winner, string $what): void
 	same(true, $winner->ask('$lock->release()'), "$what: the winner still had it");
 }
 
-/** A released worker respects a minimum hold, and is never shown with an earlier holder's details. */
+/** $old respects a minimum hold of $new, and is never shown with an earlier holder's details. */
 function check_holder(Worker $old, Worker $new, array $kinds, string $what): void
 {
 	foreach (array_intersect($kinds, ['lock', 'set', 'reader', 'permits']) as $kind) {
@@ -111,6 +111,28 @@ function check_holder(Worker $old, Worker $new, array $kinds, string $what): voi
 	}
 }
 
+/** Waiters of both versions get tickets in one queue, and each version admits the other's in order of arrival. */
+function check_tickets(Version $one, Version $two): void
+{
+	foreach ([['reader', 'lock', 'reader', 'lock'], ['permits', 'permits', 'permits', 'permits']] as $kinds) {
+		$what = "tickets behind the $kinds[0] of $one->name, beside $two->name";
+		$server = RedisServer::start();
+		$redis = $server->connect();
+		$peers = array_map(fn ($version) => peer($version, $server->dsn()), [$one, $two, $one, $two]);
+		$fences = [$peers[0]->ask(take($kinds[0]))];
+		foreach ([1, 2, 3] as $place) {
+			$peers[$place]->tell('[' . take($kinds[$place], 60.0) . ', $lock->release()][0]');
+			$entries = fn () => $redis->must('ZRANGE', '{test:a}:redislock:queue', 0, -1);
+			wait_until(fn () => count(preg_grep('/^\d+ \d+ \d+$/', $entries())) === $place, "$what: $place wait");
+		}
+		same(true, $peers[0]->ask('$lock->release()'), "$what: released");
+		foreach ([1, 2, 3] as $place) {
+			$fences[] = $peers[$place]->hear();
+			check($fences[$place] > $fences[$place - 1], "$what: waiter $place is next", fences: $fences);
+		}
+	}
+}
+
 /** @param ?RespConnection $master where waiters queue; a quorum has no queue */
 function check_fleet(string $where, string $dsn, ?RespConnection $master, array $versions, array $kinds): void
 {
@@ -133,33 +155,49 @@ function check_fleet(string $where, string $dsn, ?RespConnection $master, array 
 		in_array('renewing lock', $kinds, true) && check_takeover($peers[$one], $peers[$two], $what);
 	}
 	check_holder($peers[0], $peers[1], $kinds, "$where, {$versions[0]->name} beside {$versions[1]->name}");
+	if ($versions[0]->isAtLeast('1.1.0')) {
+		check_holder($peers[1], $peers[0], $kinds, "$where, {$versions[1]->name} beside {$versions[0]->name}");
+	}
 }
 
-[$old, $new] = [Version::lastRelease(), Version::current()];
+function check_releases(string $where, string $dsn, ?RespConnection $master, array $kinds): void
+{
+	foreach (Version::releases('1.0.0') as $old) {
+		check_fleet($where, $dsn, $master, [$old, Version::current()], $kinds);
+	}
+}
+
+$new = Version::current();
 $all = array_keys(KINDS);
 
 $server = RedisServer::start();
-check_fleet('one server', $server->dsn(), $server->connect(), [$old, $new], $all);
+check_releases('one server', $server->dsn(), $server->connect(), $all);
 check_fleet('one server', $server->dsn(), $server->connect(), [Version::releases()[0], $new], ['lock']);
-foreach ([[$old->onPolyfill(), $new], [$old, $new->onPolyfill()]] as $versions) {
-	check_fleet('one server', $server->dsn(), $server->connect(), $versions, array_diff($all, ['renewing lock']));
+foreach (Version::releases('1.0.0') as $old) {
+	foreach ([[$old->onPolyfill(), $new], [$old, $new->onPolyfill()]] as $versions) {
+		check_fleet('one server', $server->dsn(), $server->connect(), $versions, array_diff($all, ['renewing lock']));
+	}
+}
+foreach (Version::releases('1.1.0') as $old) {
+	check_tickets($old, $new);
+	check_tickets($new, $old);
 }
 
 $nodes = [RedisServer::start(), RedisServer::start(), RedisServer::start()];
 $quorum = implode(',', array_map(fn ($node) => $node->dsn(), $nodes));
-peer($old, $quorum)->ask('$client->initializeQuorum()');
-check_fleet('quorum', $quorum, null, [$old, $new], ['lock', 'renewing lock', 'set']);
+peer(Version::releases('1.0.0')[0], $quorum)->ask('$client->initializeQuorum()');
+check_releases('quorum', $quorum, null, ['lock', 'renewing lock', 'set']);
 
 // A busy machine must not cause a failover, which may lose a lock.
 $cluster = new Cluster();
 foreach ($cluster->nodes as $node) {
 	$node->connect()->must('CONFIG', 'SET', 'cluster-node-timeout', 60_000);
 }
-check_fleet('cluster', $cluster->dsn(), $cluster->connect('test:a'), [$old, $new], $all);
+check_releases('cluster', $cluster->dsn(), $cluster->connect('test:a'), $all);
 
 $watched = new Watched();
 foreach ($watched->sentinels as $sentinel) {
 	$sentinel->connect()->must('SENTINEL', 'SET', Watched::NAME, 'down-after-milliseconds', 60_000);
 }
-check_fleet('Sentinel', $watched->dsn(), $watched->master()->connect(), [$old, $new], $all);
+check_releases('Sentinel', $watched->dsn(), $watched->master()->connect(), $all);
 finish();

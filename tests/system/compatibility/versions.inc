@@ -16,19 +16,21 @@ final class Version
 		return array_map(fn ($line) => new self(...explode("\t", $line)), explode("\n", getenv('TEST_VERSIONS')));
 	}
 
-	public static function releases(): array
+	public static function releases(string $since = '0'): array
 	{
-		return array_slice(self::all(), 0, -1);
-	}
-
-	public static function lastRelease(): self
-	{
-		return array_reverse(self::all())[1];
+		$releases = array_slice(self::all(), 0, -1);
+		return array_values(array_filter($releases, fn ($release) => $release->isAtLeast($since)));
 	}
 
 	public static function current(): self
 	{
 		return array_reverse(self::all())[0];
+	}
+
+	public function isAtLeast(string $release): bool
+	{
+		$number = strtok($this->name, ' ');
+		return $number === 'current' || version_compare($number, $release, '>=');
 	}
 
 	public function onPolyfill(): self

@@ -22,7 +22,8 @@ $current = surfaces(Version::current());
 
 // A description that comes out empty would let every change pass.
 $samples = [
-	'extension' => ['RedisLock::acquire()', 'setting redislock.prefix', 'metric redislock_acquired_total'],
+	'extension' => ['RedisLock::acquire()', 'setting redislock.prefix', 'metric redislock_acquired_total',
+		'inspect(group:permits, details).holders[].details.label', 'DSN localhost'],
 	'polyfill' => ['RedisLock::acquire()', 'RedisLock\Mutex::acquire()', 'inspect().fence'],
 	'packages' => ['RedisLock\Pdo\FenceGuard::check()', 'Symfony setting redislock.messenger.ttl',
 		'Laravel setting redislock.fenced.lease', 'Laravel artisan redislock:inspect --store'],

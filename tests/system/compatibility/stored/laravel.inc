@@ -26,17 +26,19 @@ final class StoredJob implements ShouldQueue, ShouldBeUnique
 	}
 }
 
-function write(string $socket): string
+function write(string $socket, bool $holds): string
 {
 	laravel_application($socket);
-	dispatch((new StoredJob())->through([(new Fenced('account'))->expireAfter(600)->waitFor(1)->releaseAfter(2)]));
+	$fenced = (new Fenced('account'))->expireAfter(600)->waitFor(1)->releaseAfter(2);
+	$holds && $fenced->holdAtLeast(600)->requeueFor(600)->interruptAfter(5);
+	dispatch((new StoredJob())->through([$fenced]));
 	Cache::put('value', ['a' => 1], 600);
 	$lock = Cache::lock('report', 600);
 	same(true, $lock->get(), 'acquired');
 	return $lock->owner();
 }
 
-function read(string $socket, string $owner): void
+function read(string $socket, string $owner, bool $holds): void
 {
 	laravel_application($socket);
 	same(['a' => 1], Cache::get('value'), 'the cached value');
@@ -48,6 +50,7 @@ function read(string $socket, string $owner): void
 	Artisan::call('queue:work', ['--once' => true, '--sleep' => 0]);
 	same([['fenced' => true, 'long lease' => true]], StoredJob::$runs, 'it runs with its middleware');
 	same(0, Queue::size(), 'and leaves the queue');
+	same(!$holds, Cache::lock('account', 600)->get(), 'its lock stays only for a minimum hold');
 	StoredJob::dispatch();
 	same(1, Queue::size(), 'its unique lock was released');
 }

@@ -66,7 +66,12 @@ function serializers(): array
 	return ['php' => new PhpSerializer(), 'json' => Serializer::create()];
 }
 
-function write(string $socket): array
+function lock_stamp(string $name, bool $holds): LockStamp
+{
+	return new LockStamp($name, 600.0, 0.5, true, ...($holds ? ['minHold' => 600.0, 'dropIfHeld' => true] : []));
+}
+
+function write(string $socket, bool $holds): array
 {
 	$client = new RedisLock\Client("unix://$socket");
 	$written = [];
@@ -79,7 +84,7 @@ function write(string $socket): array
 		$lock = $client->lock($format, 600.0);
 		$fence = $lock->acquire();
 		$written[$format] = [$fence, $serializer->encode(new Envelope(new StoredMessage(), [
-			new LockStamp($format, 600.0, 0.5, true),
+			lock_stamp($format, $holds),
 			new ContentionStamp(3),
 			new KeptLockStamp($format, $lock->detach(), $fence),
 		]))];
@@ -87,7 +92,7 @@ function write(string $socket): array
 	return $written;
 }
 
-function read(string $socket, array $written): void
+function read(string $socket, array $written, bool $holds): void
 {
 	$factory = new LockFactory(new LockStore(new RedisLock\Client("unix://$socket")));
 	foreach ($written['keys'] as [$serialized, $fence]) {
@@ -104,11 +109,12 @@ function read(string $socket, array $written): void
 	foreach (serializers() as $format => $serializer) {
 		[$fence, $encoded] = $written[$format];
 		$envelope = $serializer->decode($encoded);
-		foreach ([new LockStamp($format, 600.0, 0.5, true), new ContentionStamp(3)] as $stamp) {
+		foreach ([lock_stamp($format, $holds), new ContentionStamp(3)] as $stamp) {
 			same((array) $stamp, (array) $envelope->last($stamp::class), "$format: every property of " . $stamp::class);
 		}
 		// The lock is still held, so the handler only runs if the kept token is understood.
 		$handled = $kernel->getContainer()->get('messenger.default_bus')->dispatch($envelope, [new ReceivedStamp('a')]);
 		check($handled->last(HandledStamp::class)->getResult() > $fence, "$format: handled under the kept lock");
+		$holds && same(false, $factory->createLock($format)->acquire(), "$format: which stays for its minimum hold");
 	}
 }
