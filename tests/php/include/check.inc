@@ -75,15 +75,22 @@ function server_error(string $code, callable $call, string $what): ?Throwable
 function wait_until(callable $condition, string $what, float $seconds = 30.0, float $every = 0.001): mixed
 {
 	$end = hrtime(true) + (int) ($seconds * 1e9);
-	while (($value = $condition()) === false || $value === null) {
+	while (true) {
+		try {
+			[$value, $state] = [$condition(), ''];
+		} catch (InTransition $transition) {
+			[$value, $state] = [null, ": {$transition->getMessage()}"];
+		}
+		if ($value !== false && $value !== null) {
+			return $value;
+		}
 		if (hrtime(true) > $end) {
-			throw new RuntimeException("waited $seconds s in vain until $what");
+			throw new RuntimeException("waited $seconds s in vain until $what$state");
 		}
 		// A long wait polls less often, to leave the processors to whatever it waits for.
 		$waited = $seconds - ($end - hrtime(true)) / 1e9;
 		usleep((int) (max($every, min(0.01, $waited / 50)) * 1e6));
 	}
-	return $value;
 }
 
 /** For the setup of a test whose client has a short timeout, which a healthy server can miss on a busy machine. */

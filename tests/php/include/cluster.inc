@@ -81,7 +81,7 @@ final class Cluster
 	public function owner(string $key): RedisServer
 	{
 		$slot = $this->slot($key);
-		foreach ($this->view($this->anyone()) as $i => [, $ranges]) {
+		foreach ($this->wholeView() as $i => [, $ranges]) {
 			foreach ($ranges as [$first, $last]) {
 				if ($first <= $slot && $slot <= $last) {
 					return $this->nodes[$i];
@@ -109,7 +109,7 @@ final class Cluster
 	/** @return list<RedisServer> those that have slots now */
 	public function masters(): array
 	{
-		$masters = array_filter($this->view($this->anyone()), fn (array $seen) => $seen[1] !== []);
+		$masters = array_filter($this->wholeView(), fn (array $seen) => $seen[1] !== []);
 		return array_values(array_intersect_key($this->nodes, $masters));
 	}
 
@@ -230,6 +230,16 @@ final class Cluster
 		}, 'the cluster has settled', every: 0.03);
 	}
 
+	/** A master's view, once every slot has an owner: it may hear of a demotion before it hears of the promotion. */
+	private function wholeView(): array
+	{
+		return wait_until(function (): ?array {
+			$view = $this->view($this->anyone());
+			$sizes = array_map(fn (array $range) => $range[1] - $range[0] + 1, array_merge(...array_column($view, 1)));
+			return array_sum($sizes) >= 16384 ? $view : null;
+		}, 'every slot has an owner');
+	}
+
 	/** A master, whichever: replicas hear later of a slot that has moved. */
 	private function anyone(): RedisServer
 	{
@@ -238,7 +248,7 @@ final class Cluster
 				return $node;
 			}
 		}
-		throw new RuntimeException('the cluster has no master');
+		throw new InTransition('the cluster has no master');
 	}
 
 	private function nextMaster(RedisServer $node): RedisServer

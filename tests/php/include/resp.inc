@@ -13,6 +13,12 @@ final class RespError
 	}
 }
 
+/** A server is loading, changing its role or handing over a slot. To wait_until() this means "not yet". */
+final class InTransition extends RuntimeException
+{
+	public const ERRORS = '/^(LOADING|READONLY|UNBLOCKED|MASTERDOWN|CLUSTERDOWN|TRYAGAIN|MOVED|ASK|ERR WAIT cannot) /';
+}
+
 final class RespConnection
 {
 	/** PEXPIRETIME, which Redis 6 lacks. There it is the time plus PTTL, both read within one millisecond. */
@@ -63,7 +69,8 @@ final class RespConnection
 	{
 		$reply = $this->command(...$words);
 		if ($reply instanceof RespError) {
-			throw new RuntimeException("$words[0]: $reply->message");
+			$class = preg_match(InTransition::ERRORS, $reply->message) ? InTransition::class : RuntimeException::class;
+			throw new $class("$words[0]: $reply->message");
 		}
 		return $reply;
 	}
