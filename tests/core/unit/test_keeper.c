@@ -188,6 +188,19 @@ static void a_silent_server_is_told_before_the_lease_ends(void **state)
 	assert_true(is_held(f));
 }
 
+static void a_dead_connection_does_not_use_up_the_lease(void **state)
+{
+	fixture *f = *state;
+
+	f->client->timeout_us = f->client->connect_timeout_us = 100 * S;
+	begin_kept(state);
+	world_next(RL_SCRIPT_RENEW, (world_plan) {.travel_us = SIM_NEVER});
+	pass(40 * S);
+	assert_true(is_held(f));
+	assert_holder("A");
+	assert_int_equal(told, 0);
+}
+
 static void it_ends_with_its_time(void **state)
 {
 	fixture *f = *state;
@@ -530,6 +543,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(many_locks_are_renewed_together, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_loss_is_told_until_nobody_listens, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_silent_server_is_told_before_the_lease_ends, begin, end_kept),
+		cmocka_unit_test_setup_teardown(a_dead_connection_does_not_use_up_the_lease, begin, end_kept),
 		cmocka_unit_test_setup_teardown(it_ends_with_its_time, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_renewal_behind_the_release_changes_nothing, begin, end_kept),
 		cmocka_unit_test_setup_teardown(the_owner_renews_too, begin, end_kept),

@@ -123,6 +123,34 @@ static void a_minority_renews_nothing(void **state)
 	end_set(f, &set);
 }
 
+static int begin_even_quorum(void **state)
+{
+	return begin_with(state, 4);
+}
+
+static void a_renewal_counts_on_the_lease_that_a_majority_has(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set;
+
+	assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
+	set = begin_set(f, locks);
+	world_pass(10 * S);
+	/* Two of four nodes have longer leases, so every majority includes one of them. */
+	for (int i = 0; i < LOCKS; i++) {
+		const store_text key = {locks[i].keys.lock.data, locks[i].keys.lock.length};
+
+		store_find(&node_all[0].store, key)->expires_ms += 60000;
+		store_find(&node_all[1].store, key)->expires_ms += 60000;
+	}
+	assert_int_equal(rl_lock_set_renew(&set, f->client, 30000, &f->error), RL_OK);
+	for (int i = 0; i < LOCKS; i++) {
+		assert_in_range(rl_lock_remaining(&locks[i], f->client), 29 * S, 30 * S);
+	}
+	end_set(f, &set);
+}
+
 static void an_unreplicated_renewal_extends_nothing(void **state)
 {
 	fixture *f = *state;
@@ -370,6 +398,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(an_unreplicated_renewal_extends_nothing, begin_cluster, end),
 		cmocka_unit_test_setup_teardown(round_trips_on_a_quorum_with_a_silent_node, begin_quorum, end),
 		cmocka_unit_test_setup_teardown(a_minority_renews_nothing, begin_quorum, end),
+		{"half_of_the_nodes_renew_nothing", a_minority_renews_nothing, begin_even_quorum, end, NULL},
+		cmocka_unit_test_setup_teardown(a_renewal_counts_on_the_lease_that_a_majority_has, begin_even_quorum, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

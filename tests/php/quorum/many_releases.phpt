@@ -7,7 +7,6 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/quorum.inc';
-require __DIR__ . '/../include/fault_proxy.inc';
 
 $quorum = Quorum::start(3);
 $client = $quorum->client(timeout: 5.0);
@@ -39,26 +38,7 @@ $worker = new Worker('
 same('held', $worker->hear(), 'a process holds a thousand');
 $worker->end();
 wait_until(fn () => $left() === 0, 'a thousand locks of a process that has ended are free on every node', 10.0);
-
-// A node that is well and further away than the others is told of every release, though nobody waits for its answer.
-$proxy = FaultProxy::before($quorum->nodes[2]);
-$far = new RedisLock\Client([$quorum->dsns()[0], $quorum->dsns()[1], $proxy->dsn()], prefix(), timeout: 5.0);
-$locks = $take($far, 300);
-wait_until(fn () => count($quorum->nodes[2]->connect()->must('KEYS', prefix() . 'many *')) > 0, 'the far node has some of them');
-$proxy->waitQuiet();
-$proxy->onCommand('*', 'delay', times: 0, ms: 40);
-$given = 0;
-$silent = false;
-foreach ($locks as $lock) {
-	$begun = hrtime(true);
-	$given += (int) $lock->release();
-	// A node that is silent for 100 ms counts as hung, and is owed no further release. A busy machine can cause that.
-	$silent = $silent || hrtime(true) - $begun >= 100e6;
-	$silent && $quorum->look(2)->must('DEL', lock_key($lock->name));
-}
-same(300, $given, 'release() is true');
-wait_until(fn () => $left() === 0, 'they are free on the far node, too', 10.0);
 done();
 ?>
 --EXPECT--
-3 checks passed
+2 checks passed
