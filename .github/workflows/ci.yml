@@ -29,6 +29,10 @@ jobs:
           fetch-depth: 0    # the compatibility tests build earlier releases
       - name: Trust the checkout
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - name: Run everything
         run: .ci/run
 

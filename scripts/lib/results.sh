@@ -31,8 +31,8 @@ skip() {
 			printf 'SKIP\t%s\t%s\n' "$1" "$2" >>"$results"
 			return
 		fi
-	done < <(grep -v '^ *\(#\|$\)' "$allowed_skips")
-	fail "$1" "skipped, and this reason is not in tests/allowed_skips: $2"
+	done < <(sed "${TEST_EVERY_PLATFORM:+/^# Not under .ci/q}" "$allowed_skips" | grep -v '^ *\(#\|$\)')
+	fail "$1" "skipped, and tests/allowed_skips does not allow this reason here: $2"
 }
 
 # check NAME COMMAND...: one test, which passes if COMMAND prints nothing and does not fail.
