@@ -14,7 +14,7 @@ function describe_method(ReflectionClass $class, ReflectionMethod $method): arra
 			. '$' . $parameter->name,
 		'type' => (string) ($parameter->getType() ?? 'mixed'),
 		'optional' => $parameter->isOptional(),
-		'default' => $parameter->isDefaultValueAvailable() ? var_export($parameter->getDefaultValue(), true) : null,
+		'default' => $parameter->isDefaultValueAvailable() ? describe_default($parameter->getDefaultValue()) : null,
 	], $method->getParameters());
 	return [
 		'value' => $method->isStatic() ? 'static' : 'not static',
@@ -73,4 +73,10 @@ function describe_class(string $name): array
 function describe_classes(array $names): array
 {
 	return array_merge(...array_map(describe_class(...), $names));
+}
+
+/** Of an object only the class: its properties may be internal, and a public constructor is compared on its own. */
+function describe_default(mixed $value): string
+{
+	return is_object($value) && !$value instanceof UnitEnum ? 'new ' . $value::class : var_export($value, true);
 }
