@@ -201,6 +201,31 @@ static void a_dead_connection_does_not_use_up_the_lease(void **state)
 	assert_int_equal(told, 0);
 }
 
+static void the_listener_is_not_called_during_the_grace_time(void **state)
+{
+	fixture *f = begin_kept(state);
+
+	atomic_store(&f->lock.kept->grace_us, 20 * S);
+	world_stop(0, true);
+	pass(25 * S);
+	assert_int_equal(rl_kept_get_state(f->lock.kept), RL_KEPT_AT_RISK);
+	world_start(0);
+	pass(2 * S);
+	assert_int_equal(rl_kept_get_state(f->lock.kept), RL_KEPT_FINE);
+	world_redis(0, "SET lock another PX 60000");
+	pass(20 * S);
+	assert_int_equal(rl_kept_get_state(f->lock.kept), RL_KEPT_LOST);
+	assert_int_equal(told, 0);
+	pass(10 * S);
+	assert_true(told > 0);
+	told = 0;
+	atomic_store(&f->lock.kept->quiet_until, rl_runtime_now(f->client->runtime) + 2 * S);
+	pass(1 * S);
+	assert_int_equal(told, 0);
+	pass(2 * S);
+	assert_true(told > 0);
+}
+
 static void it_ends_with_its_time(void **state)
 {
 	fixture *f = *state;
@@ -541,6 +566,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_lease_is_renewed_at_a_third, begin, end_kept),
 		cmocka_unit_test_setup_teardown(without_locks_it_has_no_connections, begin, end_kept),
 		cmocka_unit_test_setup_teardown(many_locks_are_renewed_together, begin, end_kept),
+		cmocka_unit_test_setup_teardown(the_listener_is_not_called_during_the_grace_time, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_loss_is_told_until_nobody_listens, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_silent_server_is_told_before_the_lease_ends, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_dead_connection_does_not_use_up_the_lease, begin, end_kept),

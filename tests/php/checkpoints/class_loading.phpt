@@ -4,6 +4,8 @@ A job is not interrupted while PHP loads or links a class, where an exception is
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 

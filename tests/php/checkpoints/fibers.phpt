@@ -4,6 +4,8 @@ A job in a fiber is interrupted where it resumes, and elsewhere only if it does 
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 

@@ -4,6 +4,8 @@ A job that reaches no checkpoint is interrupted after the grace time, or before 
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 
@@ -25,6 +27,22 @@ foreach (KINDS as $kind) {
 	same(false, $lock->wasInterrupted(), "$kind: the next job was not");
 }
 
+$lock = hold();
+$blocks = function () use ($lock) {
+	take_away('job');
+	sleep(4);
+	idle(10);
+	$lock->assertHeld();
+};
+same([true, false], [stops(fn () => $lock->guard($blocks, 1.5)), $lock->wasInterrupted()], 'after a blocking call');
+
+ini_set('redislock.interrupt', '0');
+foreach (KINDS as $kind) {
+	$lock = hold($kind);
+	throws(LostException::class, fn () => $lock->guard(fn () => lose_job($lock)), "$kind: off", 'callback returned');
+}
+ini_restore('redislock.interrupt');
+
 $server = RedisServer::start();
 $lock = $server->client()->lock('job', 8.0, renewFor: 600.0);
 $lock->acquire();
@@ -36,4 +54,4 @@ throws(LostException::class, fn () => $lock->guard($job, 600.0), 'at risk', 'abo
 same([true, true], [$lock->wasInterrupted(), $lock->isHeld()], 'the lease cuts the grace time short');
 done();
 --EXPECT--
-22 checks passed
+27 checks passed

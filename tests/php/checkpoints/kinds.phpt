@@ -2,6 +2,8 @@
 Every kind of lock stops its job at a checkpoint, lets it clean up, and leaves the next job alone
 --EXTENSIONS--
 redislock
+--INI--
+error_log=/dev/null
 --FILE--
 <?php
 

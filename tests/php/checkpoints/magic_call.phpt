@@ -4,6 +4,8 @@ An interruption on the way into __call() frees the arguments of that call
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 

@@ -4,6 +4,8 @@ The loop keeps turning while any kind of lock waits on any deployment
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+error_log=/dev/null
 --FILE--
 <?php
 

@@ -5,6 +5,7 @@ redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
 --INI--
+opcache.jit=disable
 redislock.retry_for=200
 --FILE--
 <?php

@@ -6,6 +6,8 @@ PHP 8.2 crashes when an exception comes out of an interrupt while the arguments 
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 require __DIR__ . '/kept.inc';

@@ -4,6 +4,8 @@ Kept locks on a quorum, on a cluster and behind sentinels: they live through the
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 require __DIR__ . '/kept.inc';

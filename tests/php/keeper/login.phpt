@@ -2,6 +2,8 @@
 renewFor with a login callable: the thread uses the credential from the last acquire() or renew()
 --EXTENSIONS--
 redislock
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 

@@ -4,6 +4,8 @@ Losses around the end of a callback, and everything that an owner does during re
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 require __DIR__ . '/kept.inc';

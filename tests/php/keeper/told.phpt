@@ -6,6 +6,8 @@ pcntl
 posix
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 require __DIR__ . '/kept.inc';

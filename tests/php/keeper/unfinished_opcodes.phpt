@@ -4,6 +4,8 @@ An interruption before an interpolated string, or at the end of an @, leaves mem
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 require __DIR__ . '/kept.inc';

@@ -5,6 +5,8 @@ redislock
 pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 require __DIR__ . '/permits.inc';

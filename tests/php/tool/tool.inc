@@ -13,6 +13,8 @@ function tool_command(array $words, array $settings = []): string
 {
 	// A busy machine is not what is tested: nobody but who names a timeout in the DSN waits for one in vain.
 	$settings += ['redislock.timeout' => '4', 'redislock.connect_timeout' => '4'];
+	// Otherwise doctor adds a hint wherever the suite runs with the JIT.
+	$settings += ['redislock.interrupt' => '0'];
 	return 'exec ' . php_command($settings) . ' ' . implode(' ', array_map(escapeshellarg(...), [tool_program(), ...$words]));
 }
 

@@ -1,0 +1,28 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tool\Doctor;
+
+/** Says when PHP's JIT turns interruption off although the settings ask for it. */
+final class JitCheck implements Check
+{
+	public function title(): string
+	{
+		return 'the JIT does not override redislock.interrupt';
+	}
+
+	/** @return iterable<Finding> */
+	public function findings(Patient $patient): iterable
+	{
+		// opcache.restrict_api makes it warn.
+		$opcache = function_exists('opcache_get_status') ? @opcache_get_status(false) : false;
+		if (($opcache['jit']['on'] ?? false) && ini_get('redislock.interrupt')) {
+			yield Finding::hint(
+				'jit',
+				null,
+				'interruption is unsafe under opcache.jit, so a job that loses its lock stops only at a checkpoint',
+				'call assertHeld() in long loops and set redislock.interrupt=0, or set opcache.jit=disable',
+			);
+		}
+	}
+}
