@@ -7,6 +7,7 @@ use Illuminate\Cache\Limiters\ConcurrencyLimiter;
 use Illuminate\Cache\Limiters\LimiterTimeoutException;
 use InvalidArgumentException;
 use RedisLock\Laravel\Loss\Checkpoints;
+use RedisLock\Laravel\Loss\Uninterrupted;
 use RedisLock\Mutex;
 use RedisLock\RedisLockException;
 use RedisLock\Semaphore;
@@ -50,8 +51,13 @@ final class FunnelLimiter extends ConcurrencyLimiter
 		$deadline = hrtime(true) / 1e9 + $timeout;
 		$permit = self::permitFor($this, $this->locks);
 		$slot = null;
+		$enter = function () use ($permit, $deadline, &$slot): bool {
+			return ($slot = $this->enter($permit, $deadline)) !== null;
+		};
 		try {
-			while (($slot = $this->enter($permit, $deadline)) === null) {
+			Checkpoints::reach();
+			while (!Uninterrupted::run($enter)) {
+				Checkpoints::reach();
 				$left = $deadline - hrtime(true) / 1e9;
 				if ($left <= 0) {
 					throw new LimiterTimeoutException("\"$this->name\": no place became free in $timeout seconds");
@@ -59,6 +65,7 @@ final class FunnelLimiter extends ConcurrencyLimiter
 				usleep((int) min(max($sleep, 0) * 1e3, $left * 1e6));
 				$permit?->renew();
 			}
+			Checkpoints::reach();
 			return $callback === null ? true : $callback();
 		} finally {
 			// The slot goes first, so that the waiter who gets the permit finds it free.
@@ -70,7 +77,6 @@ final class FunnelLimiter extends ConcurrencyLimiter
 	/** @return Mutex|null the slot; null if the funnel is full */
 	private function enter(?Semaphore $permit, float $deadline): ?Mutex
 	{
-		Checkpoints::reach();
 		$wait = min(max($deadline - hrtime(true) / 1e9, 0), Extension::MAX_WAIT);
 		try {
 			if ($permit !== null && !$permit->isHeld() && !$this->take($permit, $wait)) {

@@ -37,7 +37,7 @@ final class Attempt
 		Hooks::beforeJob();
 		$worker = WorkerProcess::current();
 		$levels = DatabaseConnections::transactionLevels();
-		// Version 1.0.0 of the extension has no checkpoints, and always interrupts.
+		// Version 1.0.0 of the extension has no checkpoints, and its guard() interrupts at once.
 		$checkpoints = $this->lock instanceof GuardedMutex
 			? new Checkpoints($this->lock, $loginEvery, $levels, static fn (): bool => self::isSettled($job))
 			: null;
@@ -47,19 +47,26 @@ final class Attempt
 		};
 		$lost = null;
 		try {
-			$checkpoints === null ? $this->lock->guard($work) : $checkpoints->guard($work, $worker ? $grace : INF);
+			if ($checkpoints !== null) {
+				$checkpoints->guard($work, $worker ? $grace : INF);
+			} else {
+				$grace < INF ? $this->lock->guard($work) : $work();
+			}
 		} catch (LostException $lost) {
 			// Thrown below, unless the job had finished undisturbed: then it must not run again.
 		} finally {
 			$interrupted = $this->lock instanceof GuardedMutex
 				? $this->lock->wasInterrupted()
-				: $returned === [] && ($lost !== null || !$this->lock->isHeld());
+				: $grace < INF && $returned === [] && ($lost !== null || !$this->lock->isHeld());
 			$this->stopped = $interrupted || $checkpoints?->thrown !== null;
 			if ($interrupted && $worker !== null) {
 				$worker->retire($job::class, $this->name);
 			} elseif ($this->stopped) {
 				RedisConnections::reset($interrupted);
 				DatabaseConnections::rollBackTo($levels);
+			}
+			if ($this->stopped || ($returned === [] && !$this->lock->isHeld())) {
+				DatabaseConnections::markStale();
 			}
 		}
 		if ($lost !== null && $returned === []) {

@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Loss;
 use Illuminate\Database\Connection;
 use Illuminate\Database\DatabaseManager;
 use PDO;
+use WeakMap;
 
 /**
  * Leaves the database connections usable after a job was stopped.
@@ -14,6 +15,9 @@ use PDO;
  */
 final class DatabaseConnections
 {
+	/** @var WeakMap<Connection, true>|null */
+	private static ?WeakMap $stale = null;
+
 	/** @return array<string, Connection> */
 	public static function open(): array
 	{
@@ -35,6 +39,34 @@ final class DatabaseConnections
 		foreach (self::open() as $name => $connection) {
 			rescue(static fn () => $connection->rollBack($levels[$name] ?? 0));
 		}
+	}
+
+	/** A stopped job has not undone its changes to these sessions, such as foreign keys that it switched off. */
+	public static function markStale(): void
+	{
+		self::$stale ??= new WeakMap();
+		foreach (self::open() as $connection) {
+			self::$stale[$connection] = true;
+		}
+	}
+
+	/** Between two jobs of a worker, so that failed() and the caller of a synchronous job keep their session. */
+	public static function refresh(): void
+	{
+		[$stale, self::$stale] = [self::$stale, null];
+		foreach ($stale ?? [] as $connection => $_) {
+			if ($connection->transactionLevel() === 0 && self::canReconnect($connection)) {
+				$connection->disconnect();
+			}
+		}
+	}
+
+	/** An in-memory database ends with its connection, and Laravel forgets the settings of DB::connectUsing(). */
+	private static function canReconnect(Connection $connection): bool
+	{
+		$inMemory = $connection->getDriverName() === 'sqlite'
+			&& preg_match('/^$|:memory:|mode=memory/', (string) $connection->getDatabaseName()) === 1;
+		return !$inMemory && config("database.connections.{$connection->getName()}") !== null;
 	}
 
 	/** Keeps the Connection objects, because the queue holds on to one. They reconnect on their next query. */

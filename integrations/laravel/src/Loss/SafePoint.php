@@ -1,0 +1,142 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Loss;
+
+use Illuminate\Broadcasting\PendingBroadcast;
+use Illuminate\Contracts\Queue\ShouldBeUnique;
+use Illuminate\Foundation\Bus\PendingDispatch;
+use Illuminate\Queue\Queue;
+use Illuminate\Redis\Connections\PhpRedisConnection;
+
+/**
+ * Decides whether a checkpoint may throw: only if all of Laravel's code between it and the job's lock is known to bear
+ * an exception. Anything else finishes first, such as a batch, a hit of a rate limiter or the release of a lock.
+ *
+ * @internal
+ * @phpstan-type Frame array{function: string, class?: class-string, object?: object, args?: array<mixed>}
+ */
+final class SafePoint
+{
+	/** Patterns: a class or namespace under Illuminate => its methods that an exception leaves consistent. */
+	private const STOPPABLE = [
+		// They only pass control on, or read.
+		'Auth/Access|Concurrency|Container|Events|Log/Context|Pagination|Pipeline|Process|Support' => '.*',
+		'Validation|View|Console/(Application|Command|View)' => '.*',
+		'Foundation/(Application|Console/(Kernel|ClosureCommand|QueuedCommand))' => '.*',
+		'Database/(\w*Connection|DatabaseManager|Eloquent|Query|Seeder|Console/(Seeds|PruneCommand))' => '.*',
+		'Database/Schema' => 'drop|dropIfExists|rename|build|withoutForeignKeyConstraints',
+		'Cache/(CacheManager|Repository|TaggedCache|FailoverStore|MemoizedStore)' => '.*',
+		'Cache/(RedisTaggedCache|RedisStore|DatabaseStore)' => 'add|increment|decrement|incrementOrDecrement',
+		'Cache/RedisTaggedCache' => 'put|forever|flush',
+		'Cache/RateLimiter' => 'attempt|attempts|tooManyAttempts|withoutSerializationOrCompression',
+		'Cache/Lock|(Cache|Redis)/Limiters' => 'get|block|then',
+		'Redis/(RedisManager|Connections)' => '(?!transaction).*',
+		'Broadcasting|Http|Mail|Notifications/(?!Channels)\w+' => '.*',
+		'Bus/Dispatcher|Foundation/Bus|Queue/(QueueManager|CallQueuedClosure)' => '.*',
+		'Bus/UniqueLock' => 'acquire',
+		'Queue/\w*Queue' => '(push|later)(On)?|create\w*Payload\w*|withCreatePayloadHooks|attemptOnAllConnections',
+		// The way into a job, and into a synchronous job that it runs.
+		'Queue/(SyncQueue|Jobs|CallQueuedHandler)' => 'executeJob|fire|call|dispatchThroughMiddleware',
+		'Queue/Middleware' => 'handle|handleJob',
+	];
+
+	/** The destructors of these classes do ordinary work, not cleanup. */
+	private const DISPATCHERS = [PendingDispatch::class, PendingBroadcast::class];
+
+	/** @param list<Frame> $frames */
+	private function __construct(private readonly array $frames)
+	{
+	}
+
+	/**
+	 * @param object $job its guard() runs the job. The callers of that method do not count
+	 * @return self|null null: the job must not be stopped here
+	 */
+	public static function find(object $job): ?self
+	{
+		$frames = [];
+		foreach (debug_backtrace() as $frame) {
+			if ($frame['function'] === 'guard' && ($frame['object'] ?? null) === $job) {
+				break;
+			}
+			$frames[] = $frame;
+		}
+		$notBegun = self::isAtStartOfBulk($frames) ? ['bulk', 'transaction'] : [];
+		foreach ($frames as $frame) {
+			if (!in_array($frame['function'], $notBegun, true) && !self::bearsException($frame)) {
+				return null;
+			}
+		}
+		return new self($frames);
+	}
+
+	/** Laravel would leave the pipeline of a callback open, which then swallows the commands of the job's catch block. */
+	public function discardPipelines(): void
+	{
+		foreach ($this->frames as $frame) {
+			$connection = $frame['object'] ?? null;
+			if ($connection instanceof PhpRedisConnection && $connection->client()->getMode()) {
+				$connection->client()->discard();
+			}
+		}
+	}
+
+	/** @param Frame $frame */
+	private static function bearsException(array $frame): bool
+	{
+		[$class, $method] = [$frame['class'] ?? null, $frame['function']];
+		if ($method === '__destruct') {
+			return in_array($class, self::DISPATCHERS, true);
+		}
+		if (self::excludesDuplicates(self::argumentOfQueue('createPayload', [$frame]))) {
+			return false;
+		}
+		// A method that overrides one of Laravel's, as in a queue driver, counts as that one.
+		while ($class !== null && !str_starts_with($class, 'Illuminate\\')) {
+			$parent = get_parent_class($class);
+			$class = $parent !== false && method_exists($parent, $method) ? $parent : null;
+		}
+		return $class === null || self::isListed(strtr($class, '\\', '/'), $method);
+	}
+
+	private static function isListed(string $class, string $method): bool
+	{
+		foreach (self::STOPPABLE as $classes => $methods) {
+			$matches = str_contains($method, '{closure') || preg_match("~^($methods)$~", $method) === 1;
+			if ($matches && preg_match("~^Illuminate/($classes)\\b~", $class) === 1) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/**
+	 * Queue::bulk() can still stop before its first job, and queues none then.
+	 *
+	 * @param list<Frame> $frames
+	 */
+	private static function isAtStartOfBulk(array $frames): bool
+	{
+		$jobs = self::argumentOfQueue('bulk', $frames);
+		return is_array($jobs)
+			&& array_keys(array_values($jobs), self::argumentOfQueue('createPayload', $frames), true) === [0];
+	}
+
+	/** @param list<Frame> $frames */
+	private static function argumentOfQueue(string $method, array $frames): mixed
+	{
+		foreach (array_reverse($frames) as $frame) {
+			if ($frame['function'] === $method && ($frame['object'] ?? null) instanceof Queue) {
+				return $frame['args'][0] ?? null;
+			}
+		}
+		return null;
+	}
+
+	/** Such a job has taken its lock by now. If it were not queued, neither it nor its duplicates would run. */
+	private static function excludesDuplicates(mixed $job): bool
+	{
+		return $job instanceof ShouldBeUnique || !empty($job->shouldBeUnique) || !empty($job->debounceOwner);
+	}
+}
