@@ -1,0 +1,37 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use Closure;
+
+/**
+ * Laravel's job timeout and Messenger's keepalive use the database from a signal handler. They must not find it
+ * inside a transaction of ours.
+ *
+ * @internal
+ */
+final class Signals
+{
+	/**
+	 * Runs handlers after the work, as PHP does with a signal that arrives during a single statement.
+	 *
+	 * @template T
+	 * @param Closure(): T $work
+	 * @return T
+	 */
+	public static function defer(Closure $work): mixed
+	{
+		$canDefer = function_exists('pcntl_async_signals') && function_exists('pcntl_signal_dispatch');
+		if (!$canDefer || !pcntl_async_signals()) {
+			return $work();
+		}
+		try {
+			pcntl_async_signals(false);
+			return $work();
+		} finally {
+			pcntl_async_signals(true);
+			pcntl_signal_dispatch();
+		}
+	}
+}
