@@ -21,6 +21,7 @@ final class Requirement
 		public readonly float $renewFor = 0.0,
 		public readonly float $minHold = 0.0,
 		public readonly bool $dropIfHeld = false,
+		public readonly bool $fenceWrites = false,
 	) {
 		if ($name === '') {
 			throw new LogicException('The name of a lock is not empty.');
