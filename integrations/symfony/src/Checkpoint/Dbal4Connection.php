@@ -9,6 +9,11 @@ final class Dbal4Connection extends DbalConnection
 	public function commit(): void
 	{
 		$this->beforeCommit();
-		parent::commit();
+		$this->fence->commit();
+	}
+
+	public function lastInsertId(): int|string
+	{
+		return $this->fence->lastInsertId() ?? parent::lastInsertId();
 	}
 }
