@@ -41,6 +41,7 @@ final class BundleTest extends TestCase
 	{
 		$wired = $this->app([])->wired;
 		$this->assertSame($wired->client, $wired->mutexFactory);
+		$this->assertSame($wired->client, $wired->lockProvider);
 		$lock = $wired->fencing->createLock('a');
 		$this->assertTrue($lock->acquire());
 		$this->assertTrue($wired->client->inspect('a')['held']);

@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\App;
 
 use RedisLock\Client;
+use RedisLock\LockProvider;
 use RedisLock\MutexFactory;
 use RedisLock\Symfony\LockFactory;
 use RedisLock\Symfony\LockStore;
@@ -16,6 +17,7 @@ final class Wired
 	public function __construct(
 		public readonly Client $client,
 		public readonly MutexFactory $mutexFactory,
+		public readonly LockProvider $lockProvider,
 		public readonly LockFactory $fencing,
 		public readonly SymfonyLockFactory $locks,
 		public readonly LockStore $store,
