@@ -209,7 +209,8 @@ function measure_cycle(): void
 	$libraries = [...$builds, 'redislock, not counting', 'redislock, with holder details', ...(OPTIONS['peers'] ? ['phpredis by hand, with a fence'] : [])];
 	$tcp = race(workers($libraries, [$server->tcpDsn()]), 1000, [$server]);
 	$unix = race(workers($libraries, [$server->dsn()]), 1000, [$server]);
-	$rows = [['acquire and release', 'TCP', 'redislock ÷ this', 'unix socket', 'redislock ÷ this', 'client instructions', 'redislock ÷ this']];
+	$rows = [['acquire and release', 'TCP', 'TCP, redislock ÷ row', 'unix socket', 'socket, redislock ÷ row',
+		'client instructions', 'instructions, redislock ÷ row']];
 	foreach ($libraries as $library) {
 		$counts[$library] = instructions($library, $server->dsn());
 		$name = strtr($library, ['the other build' => (string) getenv('BENCH_AGAINST'), 'not counting' => 'metrics off']);
@@ -268,7 +269,7 @@ function measure_permits(): void
 {
 	$server = RedisServer::start(['maxclients' => '2000']);
 	$redis = $server->connect();
-	$rows = [['five permits', 'turns a second, 10 processes', '100 processes', '100 processes, 5 ms of work', 'longest wait in those 2 s', 'wake-ups for a turn']];
+	$rows = [['five permits', 'turns a second, 10 processes', '100 processes', '100 processes, 5 ms of work', 'longest wait, 5 ms of work', 'wake-ups for a turn']];
 	foreach (['redislock semaphore', ...(OPTIONS['peers'] ? ['Laravel funnel'] : [])] as $library) {
 		$workers = array_map(static fn () => worker($library, [$server->dsn()]), range(1, 100));
 		// @return array{string, float, float} turns a second, the longest wait, BLPOPs for a turn
@@ -299,7 +300,7 @@ function measure_quorum(): void
 	$quorum->cont(3, 4);
 	$ports = far_away($dsns, 1, $network);
 	$far = race(workers($libraries, array_map(static fn (int $port) => "redis://127.0.0.1:$port", $ports)), 50);
-	$rows = [['acquire and release on 5 servers', 'all up', 'redislock ÷ this', '2 of them stopped', '1 ms away']];
+	$rows = [['acquire and release on 5 servers', 'all up', 'all up, redislock ÷ row', '2 of them stopped', '1 ms away']];
 	foreach ($libraries as $library) {
 		$stopped = isset($gone[$library]) ? us(percentile($gone[$library])) : 'waits for its timeouts';
 		$rows[] = [$library, us(percentile($up[$library])), ratio($up['redislock'], $up[$library]), $stopped, us(percentile($far[$library]))];
@@ -332,7 +333,7 @@ function measure_cluster(): void
 		$one[] = $cycles(new RedisLock\Client($server->tcpDsn(), prefix()), [$on[0]], 50);
 		$many[] = $cycles($client, [$on[0]], 50);
 	}
-	$rows = [['a cluster', 'acquire and release', 'in that of one server', 'processor time of all servers for a cycle']];
+	$rows = [['a cluster', 'acquire and release', 'time on the cluster ÷ on one server', 'processor time of all servers for a cycle']];
 	$used = static fn (): float => array_sum(array_map(static function (RedisServer $node): float {
 		$cpu = $node->connect()->info('cpu');
 		return $cpu['used_cpu_user'] + $cpu['used_cpu_sys'];
