@@ -226,7 +226,7 @@ function numbers(): string
 {
 	$stats = RedisLock::stats();
 	$late = $stats['groups']['invoice']['released_late'] ?? 0;
-	$mean = $stats['hold_seconds']['sum'] / max(1, $stats['hold_seconds']['count']);
+	$mean = $stats['hold_seconds']['sum'] / (float) max(1, $stats['hold_seconds']['count']);
 	return sprintf('%d of %d, %.3f s, %d', $stats['acquired'], $stats['attempts'], $mean, $stats['errors']['connection'] + $late) . RedisLock::metrics();
 }
 
@@ -238,5 +238,5 @@ function clients(string $password): Client
 
 function limits(): float
 {
-	return min(max(1.5, RedisLock::MIN_TTL), RedisLock::MAX_TTL, RedisLock::MAX_WAIT) + RedisLock::MAX_NAME_LENGTH;
+	return min(max(1.5, RedisLock::MIN_TTL), RedisLock::MAX_TTL, RedisLock::MAX_WAIT) + (float) RedisLock::MAX_NAME_LENGTH;
 }
