@@ -80,7 +80,7 @@ final class Attempt
 	}
 
 	/** Whether the job has called release(), delete() or fail(). */
-	private static function isSettled(object $job): bool
+	public static function isSettled(object $job): bool
 	{
 		$queued = $job->job ?? null;
 		return $queued instanceof Job && $queued->isDeletedOrReleased();

@@ -1,0 +1,29 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Console;
+
+use Illuminate\Console\Command;
+use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\Writes\Databases;
+use RedisLock\Pdo\CleanUp;
+
+/** @internal */
+final class CleanUpCommand extends Command
+{
+	protected $signature = 'redislock:clean-up
+		{--connection=* : A database connection; default: redislock.fence_connections}
+		{--days=62 : Keep the rows used in so many days}';
+
+	protected $description = 'Delete the fence rows of locks that are no longer used';
+
+	public function handle(): int
+	{
+		foreach (Databases::names((array) $this->option('connection')) as $name) {
+			$db = DB::connection($name);
+			$cleanUp = new CleanUp($db->getPdo(), Databases::fenceTable($db));
+			$this->line("$name: {$cleanUp->keepDays($this->option('days'))} deleted");
+		}
+		return self::SUCCESS;
+	}
+}
