@@ -1,0 +1,101 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests\Faults;
+
+use Closure;
+use Random\Engine\Mt19937;
+use Random\Randomizer;
+use RedisServer;
+use RuntimeException;
+
+/**
+ * Real workers race for one lock with a lease of 1 s. Meanwhile they are paused beyond the lease, and Redis fails over
+ * to a replica that has missed the last writes. The workers must retry failed jobs, and must not exit.
+ */
+final class Race
+{
+	private const JOBS_BETWEEN_FAULTS = 5;
+
+	private RedisServer $redis;
+
+	private readonly int $port;
+
+	/** @var list<Worker> */
+	private array $workers = [];
+
+	/** @var array<string, int> how many of each there were */
+	public array $faults = ['pause' => 0, 'failover' => 0];
+
+	public function __construct(private readonly CounterDatabase $database)
+	{
+		$this->redis = RedisServer::start(['repl-diskless-sync-delay' => '0'], tcp: true);
+		$this->port = $this->redis->port;
+	}
+
+	/** @return string a folder with the files of the last release, and its redislock.so */
+	public static function lastRelease(): string
+	{
+		$script = <<<'BASH'
+			exec 2>&1
+			for file in scripts/lib/{common,packages}.sh tests/system/compatibility/releases.sh; do . "$0/$file"; done
+			build_release "$(list_releases | tail -n 1 | cut -d' ' -f2)"
+			echo "$released"
+			BASH;
+		exec('bash -ec ' . escapeshellarg($script) . ' ' . escapeshellarg(dirname(__DIR__, 4)), $lines, $status);
+		return $status === 0 ? end($lines) : throw new RuntimeException(implode("\n", $lines));
+	}
+
+	/** @param array $program as for Worker */
+	public function addWorker(array $program): void
+	{
+		$this->workers[] = new Worker($program, $this->database->settings(), $this->port);
+	}
+
+	/** @param Closure(): bool $isOver whether the queue is empty */
+	public function run(Closure $isOver): void
+	{
+		$random = new Randomizer(new Mt19937(1));
+		for ($round = 0; $this->awaitCommits(self::JOBS_BETWEEN_FAULTS, $isOver); $round++) {
+			$round % 3 === 2 ? $this->failOver() : $this->pause($random);
+		}
+	}
+
+	/** @return bool false: the race is over */
+	private function awaitCommits(int $count, Closure $isOver): bool
+	{
+		$wanted = $this->database->committed() + $count;
+		for ($end = time() + 120; !$isOver(); usleep(5000)) {
+			$output = implode("\n", array_map(fn (Worker $one) => substr($one->output(), -2000), $this->workers));
+			if ($this->database->committed() >= $wanted) {
+				return true;
+			}
+			time() < $end || throw new RuntimeException("the workers make no progress: $output");
+		}
+		return false;
+	}
+
+	/** Half of the workers, so often the holder. */
+	private function pause(Randomizer $random): void
+	{
+		$paused = array_slice($random->shuffleArray($this->workers), 0, intdiv(count($this->workers) + 1, 2));
+		array_map(static fn (Worker $worker) => $worker->signal(SIGSTOP), $paused);
+		usleep(1_150_000);
+		array_map(static fn (Worker $worker) => $worker->signal(SIGCONT), $paused);
+		$this->faults['pause']++;
+	}
+
+	private function failOver(): void
+	{
+		$options = ['repl-diskless-sync-delay' => '0', 'replicaof' => ['127.0.0.1', (string) $this->port]];
+		$replica = RedisServer::start($options, tcp: true);
+		$admin = $replica->connect();
+		wait_until(static fn () => $admin->info('replication')['master_link_status'] === 'up', 'it has synced');
+		$admin->must('REPLICAOF', 'NO', 'ONE');
+		usleep(50_000);
+		$this->redis->kill();
+		$this->redis = $replica;
+		$admin->must('CONFIG', 'SET', 'port', (string) $this->port);
+		$this->faults['failover']++;
+	}
+}
