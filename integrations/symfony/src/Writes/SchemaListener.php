@@ -6,10 +6,15 @@ namespace RedisLock\Symfony\Writes;
 use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\Exception\ConnectionException;
 use Doctrine\DBAL\Platforms\SQLitePlatform;
+use Doctrine\DBAL\Schema\Column;
 use Doctrine\DBAL\Schema\PrimaryKeyConstraint;
+use Doctrine\DBAL\Schema\Schema;
+use Doctrine\DBAL\Schema\SchemaEditor;
+use Doctrine\DBAL\Schema\Table;
 use Doctrine\DBAL\Types\Types;
 use Doctrine\ORM\Tools\Event\GenerateSchemaEventArgs;
 use RedisLock\Pdo\FenceGuard;
+use ReflectionObject;
 
 /**
  * Makes the fence table part of Doctrine's schema, so that migrations create it and never drop it.
@@ -19,6 +24,7 @@ use RedisLock\Pdo\FenceGuard;
 final class SchemaListener
 {
 	private const TABLE = FenceGuard::DEFAULT_TABLE;
+	private const LENGTHS = ['resource' => FenceGuard::MAX_RESOURCE_LENGTH];
 
 	public function __construct(private readonly Databases $databases)
 	{
@@ -32,17 +38,33 @@ final class SchemaListener
 		}
 		// Exactly the columns of Schema::sql(), or Doctrine would alter the table.
 		$number = $connection->getDatabasePlatform() instanceof SQLitePlatform ? Types::INTEGER : Types::BIGINT;
-		$table = $event->getSchema()->createTable(self::TABLE);
-		$table->addOption('engine', 'InnoDB');
-		$table->addColumn('resource', Types::BINARY, ['length' => FenceGuard::MAX_RESOURCE_LENGTH]);
-		$table->addColumn('fence', $number);
-		$table->addColumn('checks', $number);
-		if (class_exists(PrimaryKeyConstraint::class)) {
-			$key = PrimaryKeyConstraint::editor()->setUnquotedColumnNames('resource')->create();
-			$table->addPrimaryKeyConstraint($key);
-		} else {
-			$table->setPrimaryKey(['resource']);
+		$columns = ['resource' => Types::BINARY, 'fence' => $number, 'checks' => $number];
+		// DBAL 4.5 deprecates changing a schema in place.
+		class_exists(SchemaEditor::class) && (new ReflectionObject($event))->hasMethod('setSchema')
+			? $event->setSchema($event->getSchema()->edit()->addTable(self::table($columns))->create())
+			: self::addTable($event->getSchema(), $columns);
+	}
+
+	/** @param array<non-empty-string, string> $columns their types */
+	private static function table(array $columns): Table
+	{
+		$table = Table::editor()->setUnquotedName(self::TABLE)->setOptions(['engine' => 'InnoDB']);
+		foreach ($columns as $name => $type) {
+			$column = Column::editor()->setUnquotedName($name)->setTypeName($type);
+			$table->addColumn($column->setLength(self::LENGTHS[$name] ?? null)->create());
 		}
+		$key = PrimaryKeyConstraint::editor()->setUnquotedColumnNames('resource')->create();
+		return $table->setPrimaryKeyConstraint($key)->create();
+	}
+
+	/** @param array<string, string> $columns their types */
+	private static function addTable(Schema $schema, array $columns): void
+	{
+		$table = $schema->createTable(self::TABLE)->addOption('engine', 'InnoDB');
+		foreach ($columns as $name => $type) {
+			$table->addColumn($name, $type, ['length' => self::LENGTHS[$name] ?? null]);
+		}
+		$table->setPrimaryKey(['resource']);
 	}
 
 	/** An application that neither has the table nor asks for it keeps its schema. */
