@@ -1,0 +1,50 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Writes;
+
+use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Symfony\Messenger\Connections;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
+use Throwable;
+
+/**
+ * One pass through the bus under a scope. It holds back the acknowledgements of a batch until the end, because each
+ * releases a lock: a successor could then get the rest of the batch refused, or the commit of doctrine_transaction.
+ *
+ * @internal
+ */
+final class Handling
+{
+	/** @var array<int, int> */
+	private readonly array $levels;
+
+	/** @var list<array{AckStamp, Envelope, ?Throwable, bool}> the last says that the message's work was committed */
+	private array $acknowledgements = [];
+
+	public function __construct(private readonly Scope $scope, private readonly Connections $connections)
+	{
+		$this->levels = $connections->transactionLevels();
+	}
+
+	public function acknowledge(AckStamp $stamp, Envelope $envelope, ?Throwable $problem): void
+	{
+		$isCommitted = $this->scope->refusal() === null && array_sum($this->connections->transactionLevels()) === 0;
+		$this->acknowledgements[] = [$stamp, $envelope, $problem, $isCommitted];
+	}
+
+	public function end(): void
+	{
+		$refusal = $this->scope->refusal();
+		if ($refusal !== null) {
+			$this->connections->rollBackTo($this->levels);
+		}
+		foreach ($this->acknowledgements as [$stamp, $envelope, $problem, $isCommitted]) {
+			$refusal === null || $isCommitted
+				? $stamp->ack($envelope, $problem)
+				: $stamp->ack($envelope->withoutAll(HandledStamp::class), $problem ?? $refusal);
+		}
+	}
+}
