@@ -1,0 +1,11 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests\Fence\App;
+
+final class BatchWork
+{
+	public function __construct(public readonly Work $work)
+	{
+	}
+}

@@ -1,0 +1,151 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests\Fence;
+
+use DateTimeImmutable;
+use Doctrine\DBAL\Connection;
+use Doctrine\ORM\EntityManagerInterface as Entities;
+use Doctrine\ORM\OptimisticLockException;
+use PHPUnit\Framework\Attributes\DataProviderExternal;
+use PHPUnit\Framework\Attributes\Group;
+use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
+use RedisLock\Symfony\Tests\Fence\App\Entity\Invoice;
+use RedisLock\Symfony\Tests\Fence\App\Entity\Money;
+use RedisLock\Symfony\Tests\Fence\App\Entity\State;
+
+/** A fenced handler sees what the previous holder wrote, despite the identity map and a replica. */
+#[Group('fence')]
+final class CurrentDataTest extends FenceTestCase
+{
+	private static function increment(Connection $db, Entities $entities): void
+	{
+		$entities->find(Counter::class, 1)->n++;
+		$entities->flush();
+	}
+
+	private static function invoice(Shop $shop, int $number = 1): Invoice
+	{
+		$shop->entities->persist($invoice = new Invoice('A', $number, $shop->entities->find(Counter::class, 1)));
+		$shop->entities->flush();
+		return $invoice;
+	}
+
+	#[DataProviderExternal(Shop::class, 'drivers')]
+	public function testAnEntityThatTheSenderLoaded(string $driver): void
+	{
+		$shop = $this->shop($driver);
+		$counter = $shop->entities->find(Counter::class, 1);
+		$shop->other->exec('UPDATE counters SET n = 1');
+		$shop->handle(self::increment(...));
+		$this->assertSame([[2, 1], 2], [$shop->counters(), $counter->n]);
+	}
+
+	public function testTheSendersUnflushedWorkIsKept(): void
+	{
+		$shop = $this->shop();
+		$shop->entities->find(Counter::class, 2)->n = 7;
+		$shop->entities->persist(new Invoice('A', 1, $shop->entities->getReference(Counter::class, 1)));
+		$shop->other->exec('UPDATE counters SET n = 1');
+		$shop->handle(self::increment(...));
+		$this->assertSame([[2, 7], [1]], [$shop->counters(), $shop->column('SELECT counter_id FROM invoices')]);
+	}
+
+	#[DataProviderExternal(Shop::class, 'drivers')]
+	public function testEachKindOfProperty(string $driver): void
+	{
+		foreach (['inserted', 'updated', 'loaded'] as $origin) {
+			$shop = $this->shop($driver);
+			[$invoice, $untouched] = [self::invoice($shop), self::invoice($shop, 2)];
+			if ($origin === 'updated') {
+				$invoice->tags = ['old'];
+				$shop->entities->flush();
+			} elseif ($origin === 'loaded') {
+				$shop->entities->clear();
+				[$invoice, $untouched] = array_map(
+					static fn (int $n) => $shop->entities->find(Invoice::class, ['series' => 'A', 'number' => $n]),
+					[1, 2],
+				);
+			}
+			[$total, $loads, $before] = [$invoice->total, $invoice->loads, get_object_vars($untouched)];
+			$shop->other->exec("UPDATE invoices SET version = 5, state = 'paid', due = '2030-01-02 03:04:05',
+				tags = '[\"new\"]', total_cents = 250, counter_id = 2, author = 'other' WHERE number = 1");
+
+			$shop->handle(static fn (Connection $db, Entities $entities) => $entities->flush());
+
+			$this->assertEquals(
+				[5, State::Paid, new DateTimeImmutable('2030-01-02 03:04:05'), ['new'], new Money(250, 'EUR')],
+				[$invoice->version, $invoice->state, $invoice->due, $invoice->tags, $invoice->total],
+				$origin,
+			);
+			$this->assertSame(2, $invoice->counter->id);
+			$this->assertSame([$loads + 1, 'shop', 100], [$invoice->loads, $invoice->author, $total->cents]);
+			$this->assertSame($before, get_object_vars($untouched));
+			$versions = $shop->column('SELECT version FROM invoices ORDER BY number');
+			$this->assertSame([5, 1], $versions, 'the flush found nothing to write');
+		}
+	}
+
+	public function testTheSendersChangeStillFailsItsOptimisticLock(): void
+	{
+		$shop = $this->shop();
+		self::invoice($shop)->state = State::Paid;
+		$shop->other->exec('UPDATE invoices SET version = 2');
+		$problem = $this->failureOf(static fn () => $shop->handle(static fn ($db, $entities) => $entities->flush()));
+		$this->assertInstanceOf(OptimisticLockException::class, $problem->getPrevious());
+	}
+
+	public function testALoadedCollection(): void
+	{
+		$shop = $this->shop();
+		self::invoice($shop);
+		$shop->entities->clear();
+		[$first, $second] = $shop->entities->getRepository(Counter::class)->findBy([], ['id' => 'ASC']);
+		$this->assertCount(1, $first->invoices->toArray());
+		$this->assertCount(0, $second->invoices->toArray());
+		$second->invoices->add($unflushed = new Invoice('B', 1, $second));
+		$shop->other->exec('UPDATE invoices SET counter_id = NULL');
+		$seen = $shop->handle(static fn () => [$first->invoices->toArray(), $second->invoices->toArray()]);
+		$this->assertSame([[], [$unflushed]], $seen);
+	}
+
+	public function testAnEntityThatWasDeletedIsNotFound(): void
+	{
+		$shop = $this->shop();
+		$shop->entities->find(Counter::class, 1);
+		$shop->other->exec('DELETE FROM counters WHERE id = 1');
+		$this->assertNull($shop->handle(static fn ($db, Entities $entities) => $entities->find(Counter::class, 1)));
+		$shop->entities->flush();
+		$this->assertSame([0], $shop->counters());
+	}
+
+	public function testManyEntitiesTakeFewQueries(): void
+	{
+		$shop = $this->shop('sqlite', ['connections' => ['default' => ['logging' => true]]]);
+		$shop->other->exec('INSERT INTO counters (id, n) VALUES (' . implode(', 0), (', range(3, 600)) . ', 0)');
+		$counters = $shop->entities->getRepository(Counter::class)->findAll();
+		$shop->other->exec('UPDATE counters SET n = 1');
+		$log = $shop->service('logger');
+		$log->lines = [];
+		$shop->handle(static fn () => null);
+		$this->assertSame(600, array_sum(array_column($counters, 'n')));
+		$this->assertCount(2, preg_grep('/^Executing/', array_column($log->lines, 'message')));
+	}
+
+	public function testAHandlerReadsFromThePrimary(): void
+	{
+		$replica = sys_get_temp_dir() . '/replica-' . getmypid();
+		$this->shop('sqlite')->other->exec("VACUUM INTO '$replica'");
+		$replicas = ['driver' => 'pdo_sqlite', 'replicas' => ['old' => ['path' => $replica]], 'keep_replica' => true];
+		try {
+			$shop = $this->shop('sqlite', ['connections' => ['default' => $replicas]]);
+			$shop->other->exec('UPDATE counters SET n = 1');
+			$shop->db->ensureConnectedToReplica();
+			$this->assertSame(0, $shop->entities->find(Counter::class, 1)->n);
+			$shop->handle(self::increment(...));
+			$this->assertSame([2, 1], $shop->counters());
+		} finally {
+			unlink($replica);
+		}
+	}
+}
