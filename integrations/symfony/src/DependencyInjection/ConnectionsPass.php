@@ -10,7 +10,7 @@ use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Reference;
 
 /**
- * Finds the database and Redis connections among the services, without opening any.
+ * Finds the database and Redis connections, and Doctrine's registry, among the services, without opening any.
  *
  * @internal
  */
@@ -25,7 +25,7 @@ final class ConnectionsPass implements CompilerPassInterface
 		}
 		$references = [];
 		foreach ($container->getDefinitions() as $id => $service) {
-			$isConnection = preg_match('/^\.cache_connection\.|^doctrine\.dbal\..+_connection$/', $id) === 1
+			$isConnection = preg_match('/^\.cache_connection\.|^doctrine(\.dbal\..+_connection)?$/', $id) === 1
 				|| in_array($service->getClass(), self::REDIS_CLIENTS, true);
 			if ($isConnection && $service->isShared() && !$service->isAbstract()) {
 				$references[] = new Reference($id, ContainerBuilder::IGNORE_ON_UNINITIALIZED_REFERENCE);
