@@ -1,0 +1,175 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests;
+
+use Closure;
+use PHPUnit\Framework\Attributes\TestWith;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Client;
+use RedisLock\LostException;
+use RedisLock\Mutex;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Messenger\Connections;
+use RedisLock\Symfony\Messenger\HandlerGuard;
+use RedisLock\Symfony\Messenger\HeldLock;
+use RedisLock\Symfony\Messenger\LockStamp;
+use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\Messenger\WorkerRetirement;
+use RedisLock\Symfony\Tests\Stop\Kernel;
+use RedisLock\Symfony\Tests\Support\Eventually;
+use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Testing\FakeClient;
+use stdClass;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\DependencyInjection\Reference;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\WorkerStartedEvent;
+use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
+use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
+use Symfony\Component\Messenger\Middleware\StackMiddleware;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
+use Symfony\Component\Messenger\Worker;
+
+/** What an application had before there were checkpoints: the types of its services, and work that runs once. */
+final class UntouchedTest extends TestCase
+{
+	private const OFF = ['checkpoints' => false, 'grace' => null];
+
+	private const SERVICES = [
+		'cache.app', 'cache.app.taggable', 'cache.system', 'tagged', 'redis_tagged', 'files', 'http_client', 'scoped',
+		'http_client.transport', 'mailer', 'mailer.transports', 'mailer.transport_factory', 'database_connection',
+		'mailer.transport_factory.smtp', 'messenger.transport_factory', 'messenger.transport.doctrine.factory',
+	];
+
+	protected function setUp(): void
+	{
+		Redis::shared()->command('FLUSHALL');
+	}
+
+	public function testInjectedServicesKeepTheirTypes(): void
+	{
+		[$alone, $on, $off] = array_map(self::services(...), [null, [], ['messenger' => self::OFF]]);
+		foreach (self::SERVICES as $id) {
+			$this->assertInstanceOf($alone[$id]::class, $on[$id], $id);
+			$this->assertSame($alone[$id]::class, $off[$id]::class, $id);
+		}
+		$driver = fn (array $services) => $services['database_connection']->getDriver()::class;
+		$this->assertSame($driver($alone), $driver($off));
+		$alone['cache.app']->get('key', fn () => 'stored before');
+		$this->assertSame('stored before', $on['cache.app']->getItem('key')->get());
+	}
+
+	#[TestWith([[]])]
+	#[TestWith([self::OFF])]
+	public function testTheFenceOfALeaseThatRanOut(array $settings): void
+	{
+		$this->assertSame(['done'], $this->attempts($settings, function (MessageLock $lock): void {
+			Eventually::true('the lease ends', fn () => !$lock->isHeld());
+			$this->assertGreaterThan(0, $lock->fence);
+		}, new LockStamp('task', 2.0, renewFor: 0.0)));
+	}
+
+	public function testTheFenceAfterRenewalHasEnded(): void
+	{
+		$this->assertSame(['done'], $this->attempts(['grace' => null], function (MessageLock $lock): void {
+			Eventually::true('the lease ends', fn () => !$lock->isHeld());
+			$this->assertGreaterThan(0, $lock->fence);
+		}, new LockStamp('task', 2.0, renewFor: 2.0)));
+	}
+
+	public function testTheFenceOfALockThatATestMade(): void
+	{
+		$mutex = ($client = new FakeClient())->lock('task', 1.0);
+		$lock = new MessageLock('task', $fence = $mutex->acquire(), $mutex);
+		$client->advance(2.0);
+		$this->assertSame($fence, $lock->fence);
+	}
+
+	public function testWithoutCheckpointsOnlyExplicitCallsThrow(): void
+	{
+		$isFirst = true;
+		$reached = false;
+		$work = function (MessageLock $lock, Kernel $app) use (&$isFirst, &$reached): void {
+			if ($isFirst) {
+				$isFirst = false;
+				$app->get(Client::class)->forceRelease('task');
+				$lock->renew();
+				$app->get('messenger.default_bus')->dispatch(new stdClass(), [new TransportNamesStamp(['out'])]);
+				$reached = $lock->fence > 0;
+				$app->get(Checkpoints::class)->check();
+			}
+		};
+		$this->assertSame(['stopped', 'done'], $this->attempts(self::OFF, $work, new LockStamp('task', 120.0)));
+		$this->assertTrue($reached);
+	}
+
+	/** Its locks are plain Mutex objects, and its guard() throws after a callback that outlived the lease. */
+	#[TestWith([false])]
+	#[TestWith([true])]
+	public function testOnTheFirstExtensionALateHandlerKeepsItsOutcome(bool $fails): void
+	{
+		$mutex = $this->createStub(Mutex::class);
+		$mutex->method('guard')->willReturnCallback(function (callable $callback): never {
+			$callback();
+			throw new LostException('its lease had expired when the callback returned');
+		});
+		$worker = $this->createMock(Worker::class);
+		$worker->expects($this->never())->method('stop');
+		($retirement = new WorkerRetirement())->onStarted(new WorkerStartedEvent($worker));
+		$envelope = new Envelope(new stdClass(), [new ConsumedByWorkerStamp()]);
+		$handler = $this->createStub(MiddlewareInterface::class);
+		$handler->method('handle')->willReturnCallback(
+			fn () => $fails ? throw new UnrecoverableMessageHandlingException() : $envelope,
+		);
+		$fails && $this->expectException(UnrecoverableMessageHandlingException::class);
+		$held = new HeldLock(new MessageLock('task', 1, $mutex), $mutex, 1.0);
+		$guard = new HandlerGuard(new Connections(), $retirement, 1.0);
+		$this->assertSame($envelope, $guard->run($held, $envelope, new StackMiddleware($handler)));
+	}
+
+	/** @return list<string> how each attempt ended */
+	private function attempts(array $settings, Closure $work, LockStamp $stamp): array
+	{
+		$app = new Kernel([
+			'redislock' => ['messenger' => $settings],
+			'framework' => ['messenger' => ['transports' => ['out' => 'in-memory://']]],
+		], [Client::class, Checkpoints::class]);
+		$attempts = [];
+		$app->queue(function (MessageLock $lock) use ($work, $app, &$attempts): void {
+			$attempts[] = 'stopped';
+			$work($lock, $app);
+			$attempts[array_key_last($attempts)] = 'done';
+		}, $stamp);
+		$app->work();
+		return $attempts;
+	}
+
+	/** @return array<string, object> as a service of the application gets them */
+	private static function services(?array $redislock): array
+	{
+		$app = new Kernel([
+			'redislock' => $redislock,
+			'doctrine' => ['dbal' => ['driver' => 'pdo_pgsql', 'server_version' => '15']],
+			'framework' => [
+				'mailer' => ['dsn' => 'null://null'],
+				'http_client' => ['scoped_clients' => ['scoped' => ['base_uri' => 'http://127.0.0.1']]],
+				'cache' => [
+					'prefix_seed' => 'seed',
+					'app' => 'cache.adapter.redis',
+					'default_redis_provider' => Redis::shared()->symfonyDsn(),
+					'pools' => [
+						'tagged' => ['tags' => true],
+						'redis_tagged' => ['adapter' => 'cache.adapter.redis_tag_aware'],
+						'files' => ['adapter' => 'cache.adapter.filesystem'],
+					],
+				],
+			],
+		], [], static function (ContainerBuilder $container): void {
+			$references = array_map(fn (string $id) => new Reference($id), self::SERVICES);
+			$container->register('injected', Stop\Injected::class)->setArguments($references)->setPublic(true);
+		});
+		return array_combine(self::SERVICES, $app->get('injected')->services);
+	}
+}
