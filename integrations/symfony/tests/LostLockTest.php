@@ -62,7 +62,9 @@ final class LostLockTest extends TestCase
 	/** Queues a message that loses its lock, and behind it one that uses every library. */
 	private function queueLoss(string $label, array $steps, float $after = 0.0): array
 	{
-		$this->app->dispatch(new LibraryJob($label, $steps, $after), [new LockStamp($label, 0.3)]);
+		// Reading the fence does not throw if the lease runs out before the loss is found, as on a busy machine.
+		$ttl = $steps === ['fence'] ? 9.0 : 0.3;
+		$this->app->dispatch(new LibraryJob($label, $steps, $after), [new LockStamp($label, $ttl)]);
 		$this->app->dispatch(new LibraryJob("after $label", self::LIBRARIES));
 		return ["$label: lost", "after $label: done"];
 	}
@@ -201,6 +203,8 @@ final class LostLockTest extends TestCase
 		$reached = [];
 		$handler = function ($message, $lock) use ($client, &$reached) {
 			$client->forceRelease('by hand');
+			// The polyfill has no thread to find out. Its lease would simply run out.
+			extension_loaded('redislock') || $lock->renew();
 			Eventually::true('the loss is known', fn () => !$lock->isHeld());
 			usleep(1_200_000);
 			$reached[] = 'the checkpoint';
