@@ -27,11 +27,15 @@ if redis.call('GET', KEYS[1]) ~= ARGV[1] or (ARGV[5] ~= '' and stored ~= ARGV[5]
 	require_master(KEYS[1])
 	return {0}
 end
+-- The retention begins when this node's clock has passed the fence: see settle_fence.lua.
+local function lifetime(fence)
+	return string.format('%.0f', ARGV[3] + math.max(0, math.floor((fence - time) / 1000)))
+end
 if stored and #stored <= 16 and string.find(stored, '^[1-9]%d*$') and tonumber(stored) >= tonumber(ARGV[2]) then
-	redis.call('PEXPIRE', KEYS[2], ARGV[3])
+	redis.call('PEXPIRE', KEYS[2], lifetime(stored))
 	return {1, stored, 0}
 end
-redis.call('SET', KEYS[2], ARGV[2], 'PX', ARGV[3])
+redis.call('SET', KEYS[2], ARGV[2], 'PX', lifetime(ARGV[2]))
 if details then
 	--include lib/details.lua
 	write_details(ARGV[1], 0, ARGV[2], string.format('%.0f', time) .. details, redis.call('PTTL', KEYS[1]))

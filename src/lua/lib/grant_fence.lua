@@ -20,6 +20,10 @@ local function grant_fence(key, retention, proposal, time)
 		end
 		fence = math.max(fence, tonumber(stored) + 1)
 	end
+	if fence >= time + 1000 then
+		-- The retention begins when this node's clock has passed the fence: see settle_fence.lua.
+		retention = string.format('%.0f', retention + math.floor((fence - time) / 1000))
+	end
 	fence = string.format('%.0f', fence)
 	local set = redis.pcall('SET', key, fence, 'PX', retention)
 	if set.err then

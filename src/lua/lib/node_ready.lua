@@ -2,7 +2,8 @@
 -- A node that is new, or that has forgotten what it knew, could grant a lock that it granted before to somebody else.
 -- So it sits out for three minutes, counted from the first time that a client asks it. Every lease from before is over
 -- then: none is longer than RL_QUORUM_MAX_LEASE_MS. The rest of the time keeps the fences growing. No client may choose
--- this time, because none can know the leases that the node forgot: see "A node that forgot" in docs/quorum.md.
+-- this time, because none can know the leases that the node forgot: see "A node that forgot" in
+-- docs/internals/quorum-proof.md.
 -- A node that was restarted has another run_id than before. Answers true; or false and how long the node still sits out,
 -- in ms.
 local function node_ready(node_key, run_id, time)

@@ -16,11 +16,14 @@ local function settle_fence(key, retention, now, stored)
 		if last < tonumber(now) then
 			return now
 		end
+		local ahead = last + 1 - tonumber(now)
+		-- Until the clock has passed it, only this key keeps the fences growing. So its retention begins then.
+		retention = string.format('%.0f', retention + math.floor(ahead / 1000))
 		-- 2^53 - 1: beyond it neither Lua nor JSON can count by one.
 		if last < 9007199254740991 then
 			local fence = string.format('%.0f', last + 1)
 			redis.call('SET', key, fence, 'PX', retention)
-			return fence, nil, last + 1 - tonumber(now)
+			return fence, nil, ahead
 		end
 	end
 	redis.call('SET', key, stored, 'PX', retention)
