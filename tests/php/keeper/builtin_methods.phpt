@@ -16,12 +16,15 @@ const SIZE = 4_000_000;
 
 // Nearly all the time goes to key(), which copies the prefix. So the interrupt arrives there.
 $tree = new RecursiveTreeIterator(new RecursiveArrayIterator([1]), RecursiveTreeIterator::BYPASS_CURRENT);
-$tree->setPrefixPart(RecursiveTreeIterator::PREFIX_LEFT, str_repeat('x', SIZE));
+$tree->setPrefixPart(RecursiveTreeIterator::PREFIX_LEFT, $text = str_repeat('x', SIZE));
 $loops = [
 	'foreach' => function () use ($tree) {
 		foreach ($tree as $key => $value);
 	},
 	'a built-in function' => fn () => iterator_to_array($tree),
+	'a built-in callback' => fn () => array_filter([$text], 'strrev'),
+	// Far more checks for an interrupt than the guard retries at one place.
+	'many built-in callbacks' => fn () => array_map('usleep', array_fill(0, 200, 100)),
 ];
 foreach ($loops as $name => $loop) {
 	$before = memory_get_usage();
@@ -35,9 +38,9 @@ foreach ($loops as $name => $loop) {
 			$interrupted += (int) $lock->wasInterrupted();
 		}
 	}
-	same(0, intdiv(memory_get_usage() - $before, SIZE), "$name: keys that leaked");
+	same(0, intdiv(memory_get_usage() - $before, SIZE), "$name: results that leaked");
 }
 done();
 ?>
 --EXPECT--
-2 checks passed
+4 checks passed
