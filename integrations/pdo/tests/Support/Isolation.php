@@ -40,7 +40,8 @@ final class Isolation
 	public static function all(): iterable
 	{
 		foreach (self::LEVELS as $driver => $levels) {
-			foreach ($levels as $level => $_) {
+			// MySQL has no such setting.
+			foreach (array_diff_key($levels, getenv('TEST_MYSQL') ? ['repeatable read, strict snapshots' => 1] : []) as $level => $_) {
 				yield "$driver, $level" => [$driver, $level];
 			}
 		}
