@@ -38,7 +38,7 @@ function blocks_of(string $file): array
 			continue;
 		}
 		if (preg_match('/^\s*<!--\s*test:\s*(.*?)\s*-->\s*$/', $line, $match)) {
-			if (preg_match('/^(?:(run|continues)|(expects|throws) "(.+)"|(with|then) (\S+)|(skip) because (.+))$/', $match[1], $parts)) {
+			if (preg_match('/^(?:(run|continues)|(expects|throws) "(.+)"|(with|then|from) (\S+)|(skip) because (.+))$/', $match[1], $parts)) {
 				$parts = array_values(array_filter(array_slice($parts, 1), fn (string $part) => $part !== ''));
 				if (in_array($parts[0], ['expects', 'throws'], true)) {
 					$expected[] = $parts[1];

@@ -15,6 +15,7 @@
  *   <!-- test: continues -->                it goes on where the php block before it ended: both are run together
  *   <!-- test: with tests/system/docs/file.inc --> this file is run before it, for what a reader has and a test has not
  *   <!-- test: then tests/system/docs/file.inc --> this file is run after it, in the same process: what must hold when something fails
+ *   <!-- test: from docs/page.md -->        it is an excerpt of a block that is run there; only its comments may differ
  *   <!-- test: skip because reason -->      it is not run. The reason is shown, and must be in tests/allowed_skips
  *
  * Prints one line per block: PASS, FAIL or SKIP, where it is, the reason; separated by tabs. Details go to stderr.
@@ -105,6 +106,11 @@ foreach ($files as $file) {
 			continue;
 		}
 		if ($filter !== '' && !str_contains("docs: $name", $filter)) {
+			continue;
+		}
+		if (isset($block->notes['from'])) {
+			[$page, $excerpt] = preg_replace('~//.*|\s+~', '', [file_get_contents($block->notes['from']), $block->code]);
+			str_contains($page, $excerpt) ? report('PASS', $name) : report('FAIL', $name, "it is not in {$block->notes['from']}");
 			continue;
 		}
 		if ($block->language === 'php') {
