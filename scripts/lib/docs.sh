@@ -6,7 +6,7 @@ run_docs() {
 	local options status name reason files
 	mapfile -t options < <(php_options "$so")
 	# The code of a framework's page needs that framework: the tests of its package run it.
-	mapfile -t files < <(tree_files README.md 'docs/*.md' ':!docs/laravel*.md' ':!docs/symfony.md' ':!docs/event-loops.md')
+	mapfile -t files < <(tree_files README.md 'docs/*.md' ':!docs/laravel*.md' ':!docs/symfony*.md' ':!docs/event-loops.md')
 	[ ${#files[@]} -gt 0 ] || { fail "docs: there are none"; return; }
 	files+=(integrations/{cli,polyfill}/README.md stubs/README.md)
 	run_child env -C "$root" "$(php_binary)" -n "$root/tests/system/docs/run.php" "$TEST_REDIS_SOCKET" "${filter:-}" "${files[@]}" \

@@ -95,7 +95,7 @@ final class InMemoryTest extends TestCase
 		$this->assertFalse($two->acquireRead());
 	}
 
-	/** As docs/symfony.md says it. */
+	/** As docs/symfony-reference.md says it. */
 	public function testAHandlerAlone(): void
 	{
 		$lock = (new FakeClient())->lock('account:7');
