@@ -26,6 +26,19 @@ final class TableTest extends FenceTestCase
 		$shop->other->commit();
 	}
 
+	/** What bin/console redislock doctor says about the database. */
+	private static function doctor(Shop $shop): string
+	{
+		// The tool is another PHP process, which gets the extension from php.ini.
+		preg_match('~^extension=.*/redislock\.so$~m', (string) getenv('REDISLOCK_PHP_OPTIONS'), $extension);
+		file_put_contents("$shop->folder/redislock.ini", $extension[0]);
+		$command = ['env', "PHP_INI_SCAN_DIR=:$shop->folder", ...Shop::command('console.php', 'redislock', 'doctor')];
+		$process = proc_open($command, [1 => ['pipe', 'w'], ['redirect', 1]], $pipes);
+		$output = (string) stream_get_contents($pipes[1]);
+		proc_close($process);
+		return preg_replace('/\s+/', ' ', $output);
+	}
+
 	#[DataProviderExternal(Shop::class, 'drivers')]
 	public function testAnExistingTableIsNeitherDroppedNorAltered(string $driver): void
 	{
@@ -75,5 +88,15 @@ final class TableTest extends FenceTestCase
 			$problem = $this->failureOf(static fn () => $shop->console("redislock:clean-up $option"));
 			$this->assertStringContainsString($message, $problem->getMessage());
 		}
+	}
+
+	public function testDoctorExaminesTheTable(): void
+	{
+		$shop = $this->shop('sqlite', self::LISTED);
+		$this->assertStringNotContainsString('database default', self::doctor($shop));
+		self::store($shop, 'a', -10);
+		$this->assertStringContainsString('the fence of "a" lies in the future', self::doctor($shop));
+		$shop->dropTables('redislock_fences');
+		$this->assertStringContainsString('there is no redislock_fences', self::doctor($shop));
 	}
 }
