@@ -33,6 +33,18 @@ final class HarmTest extends FenceTestCase
 		$this->assertSame(2, $shop->handle(static fn ($db) => Unfenced::run(static fn () => $locked($db)))[1]);
 	}
 
+	/** The server reports only a conflict, as MariaDB 11.6 and newer does by default. */
+	public function testACheckApartFromItsCommitAtRepeatableRead(): void
+	{
+		$shop = $this->shop('pgsql', ['connections' => ['default' => ['logging' => true]]]);
+		$this->assertRefused(static fn () => $shop->handle(static fn ($db) => $db->transactional(static fn () => [
+			$db->executeStatement('SET TRANSACTION ISOLATION LEVEL REPEATABLE READ'),
+			$db->insert('notes', ['body' => 'x']),
+			$shop->overtake(),
+		])));
+		$this->assertSame([], $shop->notes());
+	}
+
 	public function testMySqlKeepsItsSessionAsItWas(): void
 	{
 		$shop = $this->shop('mysql');
