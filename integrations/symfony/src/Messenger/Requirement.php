@@ -13,6 +13,9 @@ use RedisLock;
  */
 final class Requirement
 {
+	/** Unset unless it is on, so that other requirements have the same properties as in 1.1.0. */
+	private true $fenceWrites;
+
 	public function __construct(
 		public readonly string $name,
 		public readonly float $ttl,
@@ -21,8 +24,11 @@ final class Requirement
 		public readonly float $renewFor = 0.0,
 		public readonly float $minHold = 0.0,
 		public readonly bool $dropIfHeld = false,
-		public readonly bool $fenceWrites = false,
+		bool $fenceWrites = false,
 	) {
+		if ($fenceWrites) {
+			$this->fenceWrites = true;
+		}
 		if ($name === '') {
 			throw new LogicException('The name of a lock is not empty.');
 		}
@@ -57,5 +63,10 @@ final class Requirement
 				sprintf('The wait for the lock "%s" is %s: it must be 0 to %d seconds.', $name, $wait, RedisLock::MAX_WAIT),
 			);
 		}
+	}
+
+	public function fencesWrites(): bool
+	{
+		return isset($this->fenceWrites);
 	}
 }
