@@ -17,7 +17,7 @@ final class Payload
 {
 	public const MAX_ARRAY_DEPTH = 32;
 
-	/** @var array<string, array<array<string>>> class => id => relations */
+	/** @var array<string, array<string>> the relations of each, by Merge::identity() */
 	private array $models = [];
 
 	/** @var array<int, object> holds the objects, so that their ids stay unique */
@@ -38,14 +38,13 @@ final class Payload
 
 	public function has(mixed $model): bool
 	{
-		return $model instanceof Model && $model->exists
-			&& isset($this->models[$model::class][(string) $model->getQueueableId()]);
+		return isset($this->models[Merge::identity($model)]);
 	}
 
 	/** @return array<string> */
 	public function relationsOf(Model $model): array
 	{
-		return array_unique($this->models[$model::class][(string) $model->getQueueableId()] ?? []);
+		return array_unique($this->models[Merge::identity($model)] ?? []);
 	}
 
 	private function visit(mixed $value, int $depth = 0): void
@@ -54,7 +53,7 @@ final class Payload
 			// @phpstan-ignore function.alreadyNarrowedType (Laravel 11 has no morph aliases here)
 			$class = (string) (method_exists($value, 'getClass') ? $value->getClass() : $value->class);
 			foreach (is_array($value->id) ? $value->id : [$value->id] as $id) {
-				$this->models[$class]["$id"] = [...$this->models[$class]["$id"] ?? [], ...$value->relations];
+				$this->models["$class $id"] = [...$this->models["$class $id"] ?? [], ...$value->relations];
 			}
 		} elseif (is_string($value)) {
 			// A queued closure is a serialized string inside the serialized job. No other class is instantiated.
