@@ -109,6 +109,9 @@ final class SwallowedLossTest extends TestCase
 				$this->db->transactional(fn () => $this->note('clean-up'));
 			}
 		}]);
+		$this->db->beginTransaction();
+		$this->note('rolled back by the next message');
+		$this->db->rollBack();
 		$this->assertCommitted(['clean-up']);
 		$this->assertInstanceOf(LostException::class, $failure);
 		$this->assertStringContainsString('Rolled back instead of committing', $refusal->getMessage());
