@@ -24,7 +24,9 @@ final class SafePoint
 		'Auth/Access|Concurrency|Container|Events|Log/Context|Pagination|Pipeline|Process|Support' => '.*',
 		'Validation|View|Console/(Application|Command|View)' => '.*',
 		'Foundation/(Application|Console/(Kernel|ClosureCommand|QueuedCommand))' => '.*',
-		'Database/(\w*Connection|DatabaseManager|Eloquent|Query|Seeder|Console/(Seeds|PruneCommand))' => '.*',
+		'Database/(\w*Connection|DatabaseManager|Query|Seeder|Console/(Seeds|PruneCommand))' => '.*',
+		// These have several writes. A retry would find the first one done, and leave out the others.
+		'Database/Eloquent' => '(?!(touchOwners|touchIfTouching|sync|toggle)$).*',
 		'Database/Schema' => 'drop|dropIfExists|rename|build|withoutForeignKeyConstraints',
 		'Cache/(CacheManager|Repository|TaggedCache|FailoverStore|MemoizedStore)' => '.*',
 		'Cache/(RedisTaggedCache|RedisStore|DatabaseStore)' => 'add|increment|decrement|incrementOrDecrement',
@@ -43,6 +45,9 @@ final class SafePoint
 
 	/** The destructors of these classes do ordinary work, not cleanup. */
 	private const DISPATCHERS = [PendingDispatch::class, PendingBroadcast::class];
+
+	/** Eloquent fires these once the row is written. A retry that finds nothing left to write would not fire them. */
+	private const AFTER_WRITE = ['created', 'updated', 'saved', 'deleted', 'trashed', 'restored', 'forceDeleted'];
 
 	/** @param list<Frame> $frames */
 	private function __construct(private readonly array $frames)
@@ -90,6 +95,9 @@ final class SafePoint
 			return in_array($class, self::DISPATCHERS, true);
 		}
 		if (self::excludesDuplicates(self::argumentOfQueue('createPayload', [$frame]))) {
+			return false;
+		}
+		if ($method === 'fireModelEvent' && in_array($frame['args'][0] ?? null, self::AFTER_WRITE, true)) {
 			return false;
 		}
 		// A method that overrides one of Laravel's, as in a queue driver, counts as that one.
