@@ -97,7 +97,12 @@ final class SafePoint
 		if (self::excludesDuplicates(self::argumentOfQueue('createPayload', [$frame]))) {
 			return false;
 		}
-		if ($method === 'fireModelEvent' && in_array($frame['args'][0] ?? null, self::AFTER_WRITE, true)) {
+		$argument = $frame['args'][0] ?? null;
+		if ($method === 'fireModelEvent' && in_array($argument, self::AFTER_WRITE, true)) {
+			return false;
+		}
+		// Laravel takes the lock of a unique listener before it calls viaConnection(), viaQueue() and withDelay().
+		if ($method === 'queueHandler' && is_string($argument) && is_a($argument, ShouldBeUnique::class, true)) {
 			return false;
 		}
 		// A method that overrides one of Laravel's, as in a queue driver, counts as that one.
