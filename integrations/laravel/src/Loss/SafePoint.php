@@ -68,8 +68,12 @@ final class SafePoint
 			$frames[] = $frame;
 		}
 		$notBegun = self::isAtStartOfBulk($frames) ? ['bulk', 'transaction'] : [];
-		foreach ($frames as $frame) {
+		foreach ($frames as $depth => $frame) {
 			if (!in_array($frame['function'], $notBegun, true) && !self::bearsException($frame)) {
+				return null;
+			}
+			// A notification's channel can be any class. Laravel would report a stop in it as NotificationFailed.
+			if ($frame['function'] === 'send' && ($frames[$depth + 1]['function'] ?? null) === 'sendToNotifiable') {
 				return null;
 			}
 		}
