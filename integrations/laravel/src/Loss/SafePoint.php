@@ -24,7 +24,9 @@ final class SafePoint
 		'Auth/Access|Concurrency|Container|Events|Log/Context|Pagination|Pipeline|Process|Support' => '.*',
 		'Validation|View|Console/(Application|Command|View)' => '.*',
 		'Foundation/(Application|Console/(Kernel|ClosureCommand|QueuedCommand))' => '.*',
-		'Database/(\w*Connection|DatabaseManager|Query|Seeder|Console/(Seeds|PruneCommand))' => '.*',
+		// After an exception these two can leave the connection in their mode, even across a reconnect.
+		'Database/\w*Connection' => '(?!(pretend|withoutTablePrefix)$).*',
+		'Database/(DatabaseManager|Query|Seeder|Console/(Seeds|PruneCommand))' => '.*',
 		// These have several writes. A retry would find the first one done, and leave out the others.
 		'Database/Eloquent' => '(?!(touchOwners|touchIfTouching|sync|toggle)$).*',
 		'Database/Schema' => 'drop|dropIfExists|rename|build|withoutForeignKeyConstraints',
