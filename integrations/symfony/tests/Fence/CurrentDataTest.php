@@ -13,6 +13,7 @@ use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Invoice;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Money;
 use RedisLock\Symfony\Tests\Fence\App\Entity\State;
+use RedisLock\Symfony\Tests\Fence\App\OnlyZero;
 
 /** A fenced handler sees what the previous holder wrote, despite the identity map and a replica. */
 #[Group('fence')]
@@ -117,6 +118,19 @@ final class CurrentDataTest extends FenceTestCase
 		$this->assertNull($shop->handle(static fn ($db, Entities $entities) => $entities->find(Counter::class, 1)));
 		$shop->entities->flush();
 		$this->assertSame([0], $shop->counters());
+	}
+
+	public function testAFilterKeepsNoEntityStale(): void
+	{
+		$shop = $this->shop();
+		$shop->entities->getConfiguration()->addFilter('zero', OnlyZero::class);
+		$shop->entities->getFilters()->enable('zero')->setParameter('zero', 0);
+		$shop->entities->getRepository(Counter::class)->findAll();
+		$shop->other->exec('UPDATE counters SET n = 5 WHERE id = 1; DELETE FROM counters WHERE id = 2');
+		$shop->handle(self::increment(...));
+		$this->assertSame([6], $shop->counters());
+		$this->assertNull($shop->entities->find(Counter::class, 2));
+		$this->assertSame([], $shop->entities->getRepository(Counter::class)->findAll(), 'the filter is still on');
 	}
 
 	public function testManyEntitiesTakeFewQueries(): void
