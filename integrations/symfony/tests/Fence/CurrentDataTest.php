@@ -9,6 +9,7 @@ use Doctrine\ORM\EntityManagerInterface as Entities;
 use Doctrine\ORM\OptimisticLockException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
+use RedisLock\Symfony\Tests\Fence\App\Entity\Card;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Invoice;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Money;
@@ -131,6 +132,27 @@ final class CurrentDataTest extends FenceTestCase
 		$this->assertSame([6], $shop->counters());
 		$this->assertNull($shop->entities->find(Counter::class, 2));
 		$this->assertSame([], $shop->entities->getRepository(Counter::class)->findAll(), 'the filter is still on');
+	}
+
+	public function testACollectionThatTheSenderCleared(): void
+	{
+		$shop = $this->shop();
+		$shop->other->exec("INSERT INTO cards (counter_id, parent_id) VALUES (1, NULL), (2, 1);
+			INSERT INTO notes (id, body) VALUES (1, 'kept'); INSERT INTO card_notes (card_id, note_id) VALUES (1, 1)");
+		$card = $shop->entities->find(Card::class, 1);
+		$note = $card->notes->first();
+		$card->notes->clear();
+		$card->children->clear();
+		$seen = $shop->handle(static function (Connection $db, Entities $entities) use ($card, $note): array {
+			$seen = [count($card->notes), count($card->children)];
+			$card->notes->contains($note) || $card->notes->add($note);
+			$entities->flush();
+			return $seen;
+		});
+		$this->assertSame([[0, 0], [1]], [$seen, $shop->column('SELECT note_id FROM card_notes')]);
+
+		$shop->other->exec('INSERT INTO cards (counter_id, parent_id) VALUES (2, 1)');
+		$this->assertSame(1, $shop->handle(static fn () => count($card->children)), 'after the flush it loads again');
 	}
 
 	public function testManyEntitiesTakeFewQueries(): void
