@@ -155,6 +155,15 @@ final class CurrentDataTest extends FenceTestCase
 		$this->assertSame(1, $shop->handle(static fn () => count($card->children)), 'after the flush it loads again');
 	}
 
+	public function testAReferenceToAnEntityWhoseIdIsAnEntity(): void
+	{
+		$shop = $this->shop();
+		$shop->other->exec('INSERT INTO cards (counter_id) VALUES (1), (2)');
+		$card = $shop->entities->find(Card::class, 1);
+		$shop->other->exec('UPDATE cards SET parent_id = 2 WHERE counter_id = 1');
+		$this->assertSame(2, $shop->handle(static fn () => $card->parent->counter->id));
+	}
+
 	public function testManyEntitiesTakeFewQueries(): void
 	{
 		$shop = $this->shop('sqlite', ['connections' => ['default' => ['logging' => true]]]);
