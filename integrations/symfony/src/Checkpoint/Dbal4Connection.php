@@ -6,6 +6,16 @@ namespace RedisLock\Symfony\Checkpoint;
 /** @internal */
 final class Dbal4Connection extends DbalConnection
 {
+	public function beginTransaction(): void
+	{
+		$this->begin();
+	}
+
+	public function rollBack(): void
+	{
+		$this->undo();
+	}
+
 	public function commit(): void
 	{
 		$this->beforeCommit();
