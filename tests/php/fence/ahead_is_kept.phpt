@@ -54,6 +54,5 @@ $plant(2 ** 53 - 1);
 throws(RedisLock\ServerException::class, fn () => $lock->acquire(), 'the last fence has no successor');
 check(redis()->must('PTTL', fence_key('job')) > 365 * DAY, 'and is kept all the same');
 done();
-?>
 --EXPECT--
 22 checks passed

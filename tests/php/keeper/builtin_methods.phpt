@@ -19,7 +19,8 @@ $tree = new RecursiveTreeIterator(new RecursiveArrayIterator([1]), RecursiveTree
 $tree->setPrefixPart(RecursiveTreeIterator::PREFIX_LEFT, $text = str_repeat('x', SIZE));
 $loops = [
 	'foreach' => function () use ($tree) {
-		foreach ($tree as $key => $value);
+		foreach ($tree as $key => $value) {
+		}
 	},
 	'a built-in function' => fn () => iterator_to_array($tree),
 	'a built-in callback' => fn () => array_filter([$text], 'strrev'),
@@ -41,6 +42,5 @@ foreach ($loops as $name => $loop) {
 	same(0, intdiv(memory_get_usage() - $before, SIZE), "$name: results that leaked");
 }
 done();
-?>
 --EXPECT--
 4 checks passed

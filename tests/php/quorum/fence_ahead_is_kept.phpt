@@ -31,6 +31,5 @@ $kept('attached');
 same([true, true], [$lock->renew(), $lock->release()], 'renew() and release()');
 $kept('renewed and released');
 done();
-?>
 --EXPECT--
 9 checks passed

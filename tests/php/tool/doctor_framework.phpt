@@ -34,7 +34,8 @@ foreach (['problem' => 1, 'warning' => 0, 'hint' => 0] as $severity => $status) 
 }
 same(1, doctor(['--strict'], $with([$finding('warning')]))['status'], 'a warning with --strict');
 
-$out = $text($with([$finding('problem'), ['node' => null, 'id' => "a\e[2J", 'what' => "b\e[2J"] + $finding('problem')]));
+$escapes = ['node' => null, 'id' => "a\e[2J", 'what' => "b\e[2J"];
+$out = $text($with([$finding('problem'), $escapes + $finding('problem')]));
 check(
 	str_contains($out, "problem  fence-table-missing  database main: there is no fences\n         → migrate\n")
 		&& str_contains($out, "\n2 problems, ") && !str_contains($out, "\e"),
@@ -53,10 +54,9 @@ $places['Sentinel'] = 'redis://127.0.0.1:' . free_port() . '?sentinel=main';
 foreach ($places as $place => $dsn) {
 	$environment = $with([$finding('warning')], $dsn);
 	$said = doctor([], $environment);
-	same([1, $finding('warning')], [$said['status'], $said['ids']['fence-table-missing'] ?? null], "$place is unreachable");
+	same([1, $finding('warning')], [$said['status'], $said['ids']['fence-table-missing'] ?? null], "$place is down");
 	check(str_contains($text($environment), 'warning  fence-table-missing'), "$place is unreachable: as text");
 }
 done();
-?>
 --EXPECT--
 28 checks passed

@@ -38,17 +38,17 @@ same([0, [true, true, true]], [$ran['status'], $kept], "quorum: every node, not 
 
 // Another client's attempt holds node 2, whose fence is not ours to change.
 $quorum->look(2)->must('SET', lock_key('taken'), 'somebody');
-same([0, null], [$raise($dsn, 'taken', $ahead)['status'], $quorum->look(2)->must('GET', fence_key('taken'))], 'a minority');
+$status = $raise($dsn, 'taken', $ahead)['status'];
+same([0, null], [$status, $quorum->look(2)->must('GET', fence_key('taken'))], 'a minority');
 
 $quorum->kill(0);
 $ran = $raise($dsn, 'job', $ahead + 100);
-check($ran['status'] === 0 && str_contains($ran['err'], $quorum->address(0) . ' was left out'), 'a node is down', ran: $ran);
+check($ran['status'] === 0 && str_contains($ran['err'], $quorum->address(0) . ' was left out'), 'one down', ran: $ran);
 $lock = $quorum->client(timeout: 30.0)->lock('job');
 check($lock->acquire(60.0) > $ahead + 100, 'and the next fence is larger');
 $lock->release();
 $quorum->kill(1);
 same(69, $raise($dsn, 'job', $ahead + 200, '0')['status'], 'no majority');
 done();
-?>
 --EXPECT--
 9 checks passed

@@ -15,8 +15,7 @@ $queue->redis->must('SET', lock_key('job'), 'somebody');
 $lock = $queue->server->client(prefix())->lock('job');
 $fences = array_map(fn () => $lock->acquire(0.01), range(1, WAITS));
 same([], array_filter($fences), 'the lock stayed held');
-between(WAITS, 3 * WAITS, $queue->redis->calls()['evalsha'], 'each wait: at most a try, leaving the queue, the last try');
+between(WAITS, 3 * WAITS, $queue->redis->calls()['evalsha'], 'each wait: a try, leaving the queue, the last try');
 done();
-?>
 --EXPECT--
 2 checks passed
