@@ -79,6 +79,8 @@ final class OperationsTest extends TestCase
 		$send = fn () => $this->dispatch(new TransportNamesStamp(['one']), new DeduplicateStamp('once'));
 		$state = fn () => [$this->rows('stop_messages'), $this->app->get(Client::class)->inspect('once')['held']];
 		$this->assertSame([[0, false], [1, true]], $this->loseAtEachHook($send, $state));
+		$inTransaction = fn () => $this->db->transactional(fn () => [$send(), $this->note()]);
+		$this->assertSame([[0, false]], $this->loseAtEachHook($inTransaction, $state));
 	}
 
 	public function testARateLimiter(): void

@@ -154,7 +154,7 @@ final class SafePoint
 	}
 
 	/** Such a job has taken its lock by now. If it were not queued, neither it nor its duplicates would run. */
-	private static function excludesDuplicates(mixed $job): bool
+	public static function excludesDuplicates(mixed $job): bool
 	{
 		return $job instanceof ShouldBeUnique || !empty($job->shouldBeUnique) || !empty($job->debounceOwner);
 	}

@@ -20,6 +20,9 @@ final class Transactions
 	/** @var WeakMap<Connection, self>|null only connections with a rollback-only transaction */
 	private static ?WeakMap $marks = null;
 
+	/** @var WeakMap<Connection, true>|null those whose open transaction must not be stopped */
+	private static ?WeakMap $finishing = null;
+
 	/** The nesting level to restore once the job's release(), delete() or fail() is stored. */
 	private ?int $reopenTo = null;
 
@@ -38,6 +41,35 @@ final class Transactions
 				self::$marks[$connection] = new self($level, $cause);
 			}
 		}
+	}
+
+	/** A rollback would now undo half of a dispatch, so checkpoints wait for the end of the open transactions. */
+	public static function letFinish(): void
+	{
+		self::$finishing ??= new WeakMap();
+		foreach (DatabaseConnections::open() as $connection) {
+			if ($connection->transactionLevel() > 0) {
+				self::$finishing[$connection] = true;
+			}
+		}
+	}
+
+	public static function mustFinish(): bool
+	{
+		foreach (self::$finishing ?? [] as $connection => $_) {
+			if ($connection->transactionLevel() > 0) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	public static function beforeBegin(Connection $connection): void
+	{
+		if ($connection->transactionLevel() === 0) {
+			unset(self::$finishing[$connection]);
+		}
+		self::beforeStatement($connection);
 	}
 
 	/** Rolls back early if the job calls release(), delete() or fail(), because a later rollback would undo that. */
