@@ -15,7 +15,7 @@ use RuntimeException;
  */
 final class Race
 {
-	private const JOBS_BETWEEN_FAULTS = 5;
+	private const JOBS_PER_FAULT = 15;
 
 	private RedisServer $redis;
 
@@ -23,9 +23,6 @@ final class Race
 
 	/** @var list<Worker> */
 	private array $workers = [];
-
-	/** @var array<string, int> how many of each there were */
-	public array $faults = ['pause' => 0, 'failover' => 0];
 
 	public function __construct(private readonly CounterDatabase $database)
 	{
@@ -52,27 +49,29 @@ final class Race
 		$this->workers[] = new Worker($program, $this->database->settings(), $this->port);
 	}
 
-	/** @param Closure(): bool $isOver whether the queue is empty */
-	public function run(Closure $isOver): void
+	/**
+	 * Queues the jobs in rounds with one fault each, so a fast machine meets as many faults as a slow one.
+	 *
+	 * @param Closure(int): mixed $queue queues the job with that number
+	 * @param Closure(): bool $isEmpty whether the queue is
+	 */
+	public function run(int $jobs, Closure $queue, Closure $isEmpty): void
 	{
 		$random = new Randomizer(new Mt19937(1));
-		for ($round = 0; $this->awaitCommits(self::JOBS_BETWEEN_FAULTS, $isOver); $round++) {
+		foreach (array_chunk(range(0, $jobs - 1), self::JOBS_PER_FAULT) as $round => $numbers) {
+			array_map($queue, $numbers);
+			$this->await(fn (): bool => $this->database->committed() > $numbers[0] || $isEmpty());
 			$round % 3 === 2 ? $this->failOver() : $this->pause($random);
 		}
+		$this->await($isEmpty);
 	}
 
-	/** @return bool false: the race is over */
-	private function awaitCommits(int $count, Closure $isOver): bool
+	private function await(Closure $condition): void
 	{
-		$wanted = $this->database->committed() + $count;
-		for ($end = time() + 120; !$isOver(); usleep(5000)) {
+		for ($end = time() + 120; !$condition(); usleep(5000)) {
 			$output = implode("\n", array_map(fn (Worker $one) => substr($one->output(), -2000), $this->workers));
-			if ($this->database->committed() >= $wanted) {
-				return true;
-			}
 			time() < $end || throw new RuntimeException("the workers make no progress: $output");
 		}
-		return false;
 	}
 
 	/** Half of the workers, so often the holder. */
@@ -82,7 +81,6 @@ final class Race
 		array_map(static fn (Worker $worker) => $worker->signal(SIGSTOP), $paused);
 		usleep(1_150_000);
 		array_map(static fn (Worker $worker) => $worker->signal(SIGCONT), $paused);
-		$this->faults['pause']++;
 	}
 
 	private function failOver(): void
@@ -96,6 +94,5 @@ final class Race
 		$this->redis->kill();
 		$this->redis = $replica;
 		$admin->must('CONFIG', 'SET', 'port', (string) $this->port);
-		$this->faults['failover']++;
 	}
 }

@@ -104,20 +104,20 @@ final class FaultsTest extends TestCase
 		$queue = $kernel->getContainer()->get('test.service_container')->get('messenger.transport.async');
 		$queue->setup();
 		$forms = ['fenceWrites', 'fenceWrites transaction', 'fenceWrites autocommit', 'FenceGuard'];
-		for ($job = 0, $jobs = (int) getenv('TEST_RACE_JOBS') ?: 80; $job < $jobs; $job++) {
+		$send = static function (int $job) use ($forms, $queue): void {
 			$message = new Increment("race {$forms[$job % 4]}");
 			$stamp = new LockStamp('counter', ttl: 1.0, wait: 5.0, fenceWrites: $message->is('fenceWrites'));
 			$queue->send(new Envelope($message, [$stamp]));
-		}
-		$kernel->shutdown();
+		};
 
 		$race->addWorker(self::program($settings, $arguments, Race::lastRelease()));
 		array_map($race->addWorker(...), array_fill(0, 3, $current));
 		// On MySQL, Messenger 6.4 and 7 keep a handled message for a while, with a date in the year 9999.
 		$waiting = "SELECT COUNT(*) FROM messenger_messages WHERE delivered_at IS NULL OR delivered_at < '9999-01-01'";
-		$race->run(static fn (): bool => $database->pdo->query($waiting)->fetchColumn() === 0);
+		$isEmpty = static fn (): bool => $database->pdo->query($waiting)->fetchColumn() === 0;
+		$race->run($jobs = (int) getenv('TEST_RACE_JOBS') ?: 90, $send, $isEmpty);
+		$kernel->shutdown();
 		$this->assertSame([$jobs, 0], [$database->committed(), $database->lost()]);
-		$this->assertNotContains(0, $race->faults, json_encode($race->faults));
 	}
 
 	/**
