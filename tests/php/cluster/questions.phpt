@@ -45,9 +45,11 @@ for ($moves = 0; $moves < 40; $moves++) {
 	$cluster->moveSlot(lock_key($names[$moves % 8]));
 	usleep(50_000);
 }
-same([], $traffic->end()['errors'], 'no error while slots move');
+$said = $traffic->end();
+same([], $said['errors'], 'no error while slots move');
 $seconds = (hrtime(true) - $begun) / 1e9;
-between(12, 12 * (1 + $seconds), array_sum($questions()), 'while slots move, each process asks no more than once a second');
+// On a busy machine a node can be silent for a moment. Then a client rightly asks two others whether it was replaced.
+between(12, 12 * (1 + $seconds) + 2 * $said['stalls'], array_sum($questions()), 'while slots move, each process asks no more than once a second');
 
 // Everybody comes at once, and what they know is out of date: the first node is gone.
 $processes = (int) (getenv('TEST_PROCESSES') ?: 20);

@@ -16,7 +16,7 @@ final class Traffic
 	private const CODE = <<<'PHP'
 		['who' => $who, 'wait' => $wait, 'names' => $names, 'folder' => $folder, 'client' => $client, 'ttl' => $ttl, 'confirm' => $confirm] = $argument;
 		$client = new RedisLock\Client(...$client, prefix: prefix());
-		$said = ['acquired' => 0, 'errors' => [], 'not ours' => 0, 'in vain' => 0, 'longest' => 0.0];
+		$said = ['acquired' => 0, 'errors' => [], 'not ours' => 0, 'in vain' => 0, 'stalls' => 0, 'longest' => 0.0];
 		ready();
 		stream_set_blocking(STDIN, false);
 		while (fgets(STDIN) === false && !feof(STDIN)) {
@@ -43,6 +43,7 @@ final class Traffic
 				$doing === 'renew' && leave("$folder/$name", $who);
 				$said['errors'][] = sprintf('%.1f s, %s, wait %g: %s: %s', (hrtime(true) - $begun) / 1e9, $doing, $wait, $problem::class, $problem->getMessage());
 			}
+			$said['stalls'] += intdiv(hrtime(true) - $begun, 400_000_000);
 			usleep(random_int(0, 10000));
 		}
 		tell($said);
@@ -116,7 +117,8 @@ final class Traffic
 	 * Ends it, and checks that no lock was held twice, that fences grew, and that nothing stays locked.
 	 *
 	 * @param float $within seconds; a release can be lost with a master
-	 * @return array{acquired: int, errors: list<string>, 'not ours': int, 'in vain': int, longest: float}
+	 * @return array{acquired: int, errors: list<string>, 'not ours': int, 'in vain': int, stalls: int, longest: float}
+	 *         stalls: how often a worker spent 0.4 s in one round, after which a client looks for another master
 	 */
 	public function end(float $within = 1.0): array
 	{
@@ -124,7 +126,7 @@ final class Traffic
 		$all = array_map(fn (Worker $worker) => $worker->hear(), $this->workers);
 		$held = array_map(fn (string $name) => count(check_history("$this->folder/$name")), $this->names);
 		$sum = ['errors' => array_merge(...array_column($all, 'errors')), 'longest' => max(array_column($all, 'longest'))];
-		foreach (['acquired', 'not ours', 'in vain'] as $what) {
+		foreach (['acquired', 'not ours', 'in vain', 'stalls'] as $what) {
 			$sum[$what] = array_sum(array_column($all, $what));
 		}
 		same($sum['acquired'], array_sum($held), 'each of them is in the history');
