@@ -1,0 +1,47 @@
+/*
+ * What one ownership on a quorum needs to copy its lock to a node, and what it must remember of its copies. The owner
+ * and the renewal thread share it. See rl_repair.h.
+ */
+#ifndef RL_COPIES_H
+#define RL_COPIES_H
+
+#include "../base/rl_buffer.h"
+
+#include <stdatomic.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+typedef struct rl_copies {
+	atomic_int references;
+	/* These never change. The texts are in the same block of memory. */
+	rl_slice lock_key;
+	rl_slice fence_key;
+	rl_slice node_key;
+	rl_slice details_key;
+	rl_slice token;
+	rl_slice details; /* empty: the holder stores none */
+	int64_t fence;
+	int64_t acquired_at;
+	int64_t lease_ms;
+	int64_t retention_ms;
+
+	_Atomic int64_t not_before; /* the earliest start of the next repair; INT64_MAX while one runs */
+	_Atomic int64_t checked_at; /* refusals up to this moment are dealt with */
+	int64_t awaited_at;         /* the owner's: when it last waited for slow nodes */
+	/* Only the running repair uses these. */
+	int64_t repairs;
+	int64_t pause_us;
+
+	/* For each node: the fence that it stores beside the copy, which may be larger than ours. 0: it has no copy. */
+	_Atomic int64_t stored[];
+} rl_copies;
+
+/* One user less; the last one frees it. NULL is allowed. */
+static inline void rl_copies_release(rl_copies *copies)
+{
+	if (copies != NULL && atomic_fetch_sub(&copies->references, 1) == 1) {
+		free(copies);
+	}
+}
+
+#endif
