@@ -84,17 +84,19 @@ final class Arguments
 
 	public function seconds(string $name, float $default, float $least, float $most): float
 	{
-		$text = $this->value($name);
-		if ($text === null) {
-			return $default;
+		$text = (string) $this->value($name);
+		$refusal = "--$name must be a number of seconds from $least to $most, or such as 500ms, 30s, 5m, 2h or 7d, not \""
+			. Text::printable($text) . '"';
+		try {
+			$seconds = Duration::seconds($text, "--$name");
+		} catch (\InvalidArgumentException) {
+			throw new UsageError($refusal);
 		}
-		// Not is_numeric(): nobody means 1e3, " 5" or INF by it.
-		if (!preg_match('/^\d+(\.\d+)?$/', $text) || (float) $text < $least || (float) $text > $most) {
-			throw new UsageError(
-				"--$name must be a number of seconds from $least to $most, not \"" . Text::printable($text) . '"',
-			);
+		// Settings have always taken what PHP calls a number. Here nobody means 1e3 or +5.
+		if ($seconds !== null && ($seconds < $least || $seconds > $most || preg_match('/[e+-]/i', $text))) {
+			throw new UsageError($refusal);
 		}
-		return (float) $text;
+		return $seconds ?? $default;
 	}
 
 	public function whole(string $name, int $default, int $least, int $most): int

@@ -16,9 +16,9 @@ final class Client implements LockProvider
 	use Unique;
 
 	/** @param bool|null $persistent has no effect: connections last until the end of the request */
-	public function __construct(#[\SensitiveParameter] string|array|null $servers = null, ?string $prefix = null, ?float $connectTimeout = null, ?float $timeout = null, ?float $retryFor = null, ?bool $persistent = null, #[\SensitiveParameter] ?callable $login = null)
+	public function __construct(#[\SensitiveParameter] string|array|null $servers = null, ?string $prefix = null, ?float $connectTimeout = null, ?float $timeout = null, ?float $retryFor = null, ?bool $persistent = null, #[\SensitiveParameter] ?callable $login = null, ?float $fenceRetention = null)
 	{
-		Place::add($this, compact('servers', 'prefix', 'connectTimeout', 'timeout', 'retryFor'), $login === null ? null : $login(...));
+		Place::add($this, compact('servers', 'prefix', 'connectTimeout', 'timeout', 'retryFor', 'fenceRetention'), $login === null ? null : $login(...));
 	}
 
 	public function lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = null): \RedisLock

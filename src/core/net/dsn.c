@@ -113,6 +113,15 @@ static bool parse_location(rl_slice host, rl_slice path, rl_endpoint *endpoint, 
 	return database.length == 0 || rl_dsn_database(database, endpoint, error);
 }
 
+/* Without the '/' and ';' at its end. */
+static rl_slice without_separators(rl_slice text)
+{
+	while (text.length > 0 && (text.data[text.length - 1] == '/' || text.data[text.length - 1] == ';')) {
+		text.length--;
+	}
+	return text;
+}
+
 /* address is [login@][host][/path], options the text after the '?'. */
 static bool parse_parts(rl_slice address, rl_slice options, rl_endpoint *endpoint, rl_error *error)
 {
@@ -127,6 +136,11 @@ static bool parse_parts(rl_slice address, rl_slice options, rl_endpoint *endpoin
 
 	if (endpoint->kind != RL_ENDPOINT_UNIX && rl_dsn_has(path, '@')) {
 		return rl_dsn_refuse(error, "an '@' behind a '/': in a password write %2F for '/', in a path %40 for '@'");
+	}
+	/* In the path of a socket they would be part of the name. */
+	if (endpoint->kind != RL_ENDPOINT_UNIX && host.length > 0) {
+		path = without_separators(path);
+		host = path.length == 0 ? without_separators(host) : host;
 	}
 	fine = rl_dsn_read_query(options, &query, endpoint, error) && parse_location(host, path, endpoint, error)
 		&& rl_dsn_options(&query, endpoint, error)

@@ -1,42 +1,21 @@
 /* Checks the options of a DSN and applies them to its endpoint. */
 #include "rl_dsn_private.h"
 
-/* Seconds with at most six decimals, by hand: strtod follows the locale. */
-static bool parse_seconds(const char *text, int64_t *microseconds)
-{
-	int64_t whole = 0, fraction = 0, unit = 100000;
-	const char *at = text;
-
-	for (; *at >= '0' && *at <= '9' && whole < 100000; at++) {
-		whole = whole * 10 + (*at - '0');
-	}
-	if (at == text) {
-		return false;
-	}
-	if (*at == '.') {
-		const char *first = ++at;
-
-		for (; *at >= '0' && *at <= '9'; at++) {
-			fraction += (*at - '0') * unit;
-			unit /= 10;
-		}
-		if (at == first) {
-			return false;
-		}
-	}
-	*microseconds = whole * 1000000 + fraction;
-	return *at == '\0' && *microseconds >= 1000 && *microseconds <= (int64_t) (RL_ENDPOINT_MAX_TIMEOUT * 1000000);
-}
+#include "../base/rl_duration.h"
 
 static bool set_timeout(const rl_dsn_query *query, rl_dsn_option option, int64_t *to, rl_error *error)
 {
 	const char *value = query->values[option];
+	rl_duration_form form;
 
 	/* 0 and -1 mean "no limit" to other clients. A lock always has a limit, so the setting applies. */
 	if (value == NULL || (option == RL_DSN_READ_TIMEOUT && (value[strspn(value, "0.")] == '\0' || strcmp(value, "-1") == 0))) {
 		return true;
 	}
-	return parse_seconds(value, to) || rl_dsn_refuse_option(error, option, "must be a number of seconds from 0.001 to 3600");
+	form = rl_duration_parse(rl_slice_text(value), to);
+	return form == RL_DURATION_EMPTY
+		|| (form == RL_DURATION_VALID && *to >= 1000 && *to <= (int64_t) (RL_ENDPOINT_MAX_TIMEOUT * 1000000))
+		|| rl_dsn_refuse_option(error, option, "must be a number of seconds from 0.001 to 3600, or such as 500ms");
 }
 
 static bool set_text(rl_dsn_query *query, rl_dsn_option option, char **to, rl_error *error)

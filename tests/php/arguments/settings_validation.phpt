@@ -9,11 +9,11 @@ redislock
 require __DIR__ . '/../include/process.inc';
 
 $cases = [
-	'redislock.connect_timeout' => ['good' => ['0.5', '2', '10.5', '0.001'], 'bad' => ['0', '-1', 'x', '', 'nan', 'inf', '1e400', '1s']],
-	'redislock.timeout' => ['good' => ['0.5', '2', '10.5', '0.001'], 'bad' => ['0', '-1', 'x', '', 'nan', 'inf', '1e400', '1s']],
-	'redislock.idle_timeout' => ['good' => ['0.5', '60', '3600'], 'bad' => ['0', '-1', 'x', '', '3601']],
-	'redislock.retry_for' => ['good' => ['0', '0.5', '10', '3600'], 'bad' => ['-1', 'x', '', 'nan', 'inf', '1e400']],
-	'redislock.fence_retention' => ['good' => ['0', '60', '600', '604800', '31536000'], 'bad' => ['-1', 'x', '', '0.5', '1e30']],
+	'redislock.connect_timeout' => ['good' => ['0.5', '2', '10.5', '0.001'], 'bad' => ['0', '-1', 'x', '1 s', 'nan', 'inf', '1e400', '2h']],
+	'redislock.timeout' => ['good' => ['0.5', '2', '10.5', '0.001'], 'bad' => ['0', '-1', 'x', '1 s', 'nan', 'inf', '1e400', '2h']],
+	'redislock.idle_timeout' => ['good' => ['0.5', '60', '3600'], 'bad' => ['0', '-1', 'x', '1 s', '3601']],
+	'redislock.retry_for' => ['good' => ['0', '0.5', '10', '3600'], 'bad' => ['-1', 'x', '1 s', 'nan', 'inf', '1e400']],
+	'redislock.fence_retention' => ['good' => ['0', '60', '600', '604800', '31536000'], 'bad' => ['-1', 'x', '1 s', '3651d', '1e30']],
 ];
 foreach ($cases as $name => ['good' => $good, 'bad' => $bad]) {
 	foreach ($good as $value) {

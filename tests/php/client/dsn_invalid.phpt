@@ -15,14 +15,14 @@ $bad = [
 	'redis://127.0.0.1/x', 'redis://127.0.0.1/-1', 'redis://127.0.0.1/1/2', 'redis://127.0.0.1/1x', 'redis://127.0.0.1/99999999999999999999', 'redis://127.0.0.1/ 1',
 	'redis://127.0.0.1/1?db=2', 'redis://127.0.0.1?db=', 'redis://127.0.0.1?db=x', 'redis://127.0.0.1?db=-1', 'redis://127.0.0.1?db=1&db=2',
 	'redis://[::1', 'redis://::1', 'redis://::1:6379', 'redis://[]', 'redis://[]:6379', 'redis://[::1]x', 'redis://[::1]6379', 'redis://[127.0.0.1', 'redis://]::1[',
-	'redis://127.0.0.1?unknown=1', 'redis://127.0.0.1?DB=1', 'redis://127.0.0.1?timeout', 'redis://127.0.0.1?timeout=', 'redis://127.0.0.1?timeout=x',
+	'redis://127.0.0.1?unknown=1', 'redis://127.0.0.1?DB=1', 'redis://127.0.0.1?timeout', 'redis://127.0.0.1?timeout=s', 'redis://127.0.0.1?timeout=x',
 	'redis://127.0.0.1?timeout=0', 'redis://127.0.0.1?timeout=-1', 'redis://127.0.0.1?timeout=nan', 'redis://127.0.0.1?timeout=inf', 'redis://127.0.0.1?connect_timeout=0',
-	'redis://127.0.0.1?connect_timeout=1e400', 'redis://127.0.0.1?timeout=1s', 'redis://127.0.0.1?=1', 'redis://127.0.0.1?prefix=x',
+	'redis://127.0.0.1?connect_timeout=1e400', 'redis://127.0.0.1?timeout=2h', 'redis://127.0.0.1?=1', 'redis://127.0.0.1?prefix=x',
 	'redis://127.0.0.1#x', 'redis://127.0.0.1/1#x', "redis://127.0.0.1\0",
 	'redis://%', 'redis://%zz', 'redis://%0', 'redis://user:%zz@127.0.0.1', 'redis://127.0.0.1%00', 'redis://user:%@127.0.0.1',
 	'unix://', 'unix:///', 'unix://relative', 'unix://relative/path.sock', 'unix://host/path', 'unix:///tmp/x?unknown=1', 'unix:///tmp/x?db=x', 'unix:///tmp/x%00y',
 	'unix:///' . str_repeat('x', 200), 'unix:///tmp/x?db=1&db=2',
-	'redis://127.0.0.1,', ',redis://127.0.0.1', 'redis://127.0.0.1,,redis://127.0.0.2', ',', ',,',
+	'redis://127.0.0.1,,', ',redis://127.0.0.1,', 'redis://127.0.0.1,,redis://127.0.0.2', ',', ',,',
 	'redis://' . str_repeat('h', 100000), 'redis://127.0.0.1/' . str_repeat('1', 100000),
 ];
 foreach ($bad as $dsn) {

@@ -43,7 +43,11 @@ $other = client()->lock('unread');
 $other->attach($lock->detach());
 same(true, $other->fence() > $first, 'and attached');
 same(true, $other->release(), 'and released');
+
+$lock = client(fenceRetention: 7200.0)->lock('by argument', 30.0);
+$lock->acquire();
+between(7200000 - 60000, 7200000, redis()->must('PTTL', fence_key('by argument')), 'the argument wins over the setting');
 done();
 ?>
 --EXPECT--
-9 checks passed
+10 checks passed
