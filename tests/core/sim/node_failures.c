@@ -21,7 +21,7 @@ static void lose_memory(node *node, bool all)
 	if (memory == MEMORY_OLD && node->has_snapshot) {
 		sim_counts[SIM_SNAPSHOTS]++;
 		sim_trace("n%d will come back with an old snapshot", node_number(node));
-		node->store = node->snapshot;
+		store_copy(&node->store, &node->snapshot);
 	} else {
 		sim_counts[SIM_MEMORY_LOST]++;
 		sim_trace("n%d will come back without memory", node_number(node));

@@ -116,6 +116,25 @@ static int redis_error_reply(lua_State *state)
 	return 1;
 }
 
+/* Not SHA-1: the scripts rely only on 40 well-mixed digits. */
+static int redis_sha1hex(lua_State *state)
+{
+	size_t length;
+	const char *text = luaL_checklstring(state, 1, &length);
+	uint64_t hash = UINT64_C(14695981039346656037);
+	char digits[41];
+
+	for (size_t i = 0; i < length; i++) {
+		hash = (hash ^ (unsigned char) text[i]) * UINT64_C(1099511628211);
+	}
+	for (size_t i = 0; i < 5; i++) {
+		hash = (hash ^ hash >> 29) * UINT64_C(0xbf58476d1ce4e5b9);
+		snprintf(digits + 8 * i, 9, "%08x", (unsigned) (hash >> 32));
+	}
+	lua_pushlstring(state, digits, 40);
+	return 1;
+}
+
 /* Redis refuses globals: a script could not have one by mistake. */
 static int refuse_global(lua_State *state)
 {
@@ -153,7 +172,8 @@ static const char *text_of(const rl_script *script, size_t *length)
 void script_begin(void)
 {
 	static const luaL_Reg functions[] = {
-		{"call", redis_call}, {"pcall", redis_pcall}, {"error_reply", redis_error_reply}, {NULL, NULL}
+		{"call", redis_call}, {"pcall", redis_pcall}, {"error_reply", redis_error_reply},
+		{"sha1hex", redis_sha1hex}, {NULL, NULL}
 	};
 
 	lua = luaL_newstate();

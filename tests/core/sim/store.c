@@ -445,6 +445,20 @@ static store_result increment(store *store, store_text name)
 	return result.kind == STORE_ERROR ? result : integer(sum);
 }
 
+static store_result info(const store *store)
+{
+	static char text[96];
+	const int length = snprintf(text, sizeof(text), "# Server\r\nrun_id:%.40s\r\ntcp_port:6379\r\n", store->run_id);
+
+	return (store_result) {.kind = STORE_STRING, .text = {text, (size_t) length}};
+}
+
+void store_copy(store *to, const store *from)
+{
+	memcpy(to->keys, from->keys, sizeof(from->keys[0]) * (size_t) from->key_count);
+	to->key_count = from->key_count;
+}
+
 void store_move(store *to, store *from, store_key *key)
 {
 	drop_expired(to);
@@ -458,7 +472,7 @@ void store_move(store *to, store *from, store_key *key)
 static bool writes(store_text name)
 {
 	static const char *const readers[] = {
-		"GET", "TIME", "PTTL", "PEXPIRETIME", "EXISTS", "LLEN", "LRANGE", "ZCARD", "ZRANGE", "ZSCORE"
+		"GET", "TIME", "PTTL", "PEXPIRETIME", "EXISTS", "LLEN", "LRANGE", "ZCARD", "ZRANGE", "ZSCORE", "INFO"
 	};
 
 	for (size_t i = 0; i < sizeof(readers) / sizeof(readers[0]); i++) {
@@ -484,6 +498,9 @@ store_result store_run(store *store, const store_text *arguments, int count)
 	}
 	if (is(name, "TIME") && count == 1) {
 		return (store_result) {.kind = STORE_TIME, .integer = store->time_us};
+	}
+	if (is(name, "INFO") && count == 2) {
+		return info(store);
 	}
 	if (is(name, "PEXPIRETIME") && count == 2) {
 		store_result result = left(store, arguments[1]);

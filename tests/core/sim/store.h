@@ -53,6 +53,7 @@ typedef struct store {
 	store_key keys[STORE_KEYS];
 	int key_count;
 	int64_t time_us;    /* the server's clock: set before every command, and standing still during a script */
+	const char *run_id; /* the server's: set before every script */
 	bool full;          /* commands that need memory fail */
 	bool read_only;     /* commands that write fail */
 	bool redis6;        /* it has only the options of Redis 6.0 */
@@ -81,6 +82,9 @@ store_result store_run(store *store, const store_text *arguments, int count);
 
 /* The key, NULL: there is none, or it is over. */
 store_key *store_find(store *store, store_text name);
+
+/* Replaces the keys of one server with those of another. */
+void store_copy(store *to, const store *from);
 
 /* Moves a key to another server, which does not have it. */
 void store_move(store *to, store *from, store_key *key);
