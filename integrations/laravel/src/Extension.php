@@ -41,7 +41,7 @@ final class Extension
 				'Locks need the PHP extension "redislock", and this PHP (%s %s, %s) has not loaded it. Install it as docs/install.md of redislock says, and add "extension=redislock" to the configuration of this PHP. Where no extension can be installed: composer require redislock/polyfill. If "php --ri redislock" finds it, restart PHP-FPM and the workers',
 				PHP_SAPI,
 				PHP_VERSION,
-				php_ini_loaded_file() ?: 'without a php.ini',
+				Host::iniFile() ?: 'without a php.ini',
 			));
 		}
 	}

@@ -3,11 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
-use Illuminate\Support\ConfigurationUrlParser;
-
 /**
- * The sentinels of a connection. Laravel has no form of its own for them: Predis has one, and each package that teaches
- * phpredis to ask Sentinel has another.
+ * The sentinels of a phpredis connection. Laravel has no form of its own for them: each package that teaches phpredis to
+ * ask Sentinel has another.
  *
  * @internal
  */
@@ -26,14 +24,10 @@ final class SentinelSettings
 	/**
 	 * @param string $client database.redis.client
 	 * @param array<mixed> $connection
-	 * @param array<string, mixed> $settings the connection with the options that apply to it
 	 * @return self|null null: this connection does not ask Sentinel
 	 */
-	public static function of(string $client, array $connection, array $settings): ?self
+	public static function of(string $client, array $connection): ?self
 	{
-		if (isset($connection[0])) {
-			return in_array($settings['replication'] ?? null, ['sentinel', 'redis-sentinel'], true) ? self::withOptionsOfPredis($connection, $settings) : null;
-		}
 		// Some applications have one connection for both, and choose by the client.
 		if ($client === 'phpredis' || $client === 'predis') {
 			return null;
@@ -42,16 +36,6 @@ final class SentinelSettings
 			return self::withPrefixedKeys($connection);
 		}
 		return isset($connection['sentinel']) || isset($connection['sentinels']) ? self::withKeysOfTheirOwn($connection) : null;
-	}
-
-	/**
-	 * @param array<mixed> $connection
-	 * @param array<string, mixed> $settings
-	 */
-	private static function withOptionsOfPredis(array $connection, array $settings): self
-	{
-		$nodes = array_filter($connection, is_int(...), ARRAY_FILTER_USE_KEY);
-		return new self((string) ($settings['service'] ?? ''), array_map((new ConfigurationUrlParser())->parseConfiguration(...), array_values($nodes)));
 	}
 
 	/**

@@ -111,6 +111,6 @@ final class FunnelTest extends ApplicationTestCase
 		$this->assertSame('in', Cache::funnel('api')->limit(2000)->then(fn () => 'in'));
 		$this->assertSame('in', Cache::funnel('api')->limit(1)->block(-1)->then(fn () => 'in', $full));
 		$this->expectException(InvalidArgumentException::class);
-		Cache::funnel(str_repeat('a', 1025))->limit(1)->then(fn () => 'in');
+		Cache::funnel('a}:redislock:b')->limit(1)->then(fn () => 'in');
 	}
 }

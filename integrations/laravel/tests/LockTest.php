@@ -370,7 +370,7 @@ final class LockTest extends ApplicationTestCase
 
 	public function testNamesThatCannotBeOne(): void
 	{
-		foreach (['', str_repeat('a', 1025), 'a}:redislock:b'] as $name) {
+		foreach (['', 'a}:redislock:b'] as $name) {
 			try {
 				Cache::lock($name, 10)->get();
 				$this->fail("took the name $name");

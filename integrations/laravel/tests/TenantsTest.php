@@ -1,0 +1,100 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use Closure;
+use Illuminate\Cache\CacheManager;
+use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\Redis;
+use PHPUnit\Framework\Attributes\DataProvider;
+use RedisLock\Laravel\CacheDriver;
+use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
+
+/** The ways in which packages switch tenants. Laravel's driver says where each tenant's lock belongs. */
+final class TenantsTest extends ApplicationTestCase
+{
+	/** @return iterable<string, array{string, Closure(int): mixed}> */
+	public static function switches(): iterable
+	{
+		$anew = static function (array $settings): void {
+			config($settings);
+			app()->forgetInstance('redis');
+			Cache::forgetDriver(['stock', 'redislock']);
+		};
+		$both = [
+			'prefix of the store' => static fn (int $tenant) => array_map(
+				static fn (string $store) => Cache::store($store)->setPrefix(config('cache.prefix') . "$tenant:"),
+				['stock', 'redislock'],
+			),
+			'configured prefix' => static fn (int $tenant) => $anew(['database.redis.options.prefix' => "$tenant:"]),
+			'configured database' => static fn (int $tenant) => $anew(['database.redis.default.database' => $tenant]),
+		];
+		$only = [
+			'phpredis' => [
+				'live prefix' => static fn (int $tenant) => Redis::client()->setOption(\Redis::OPT_PREFIX, "$tenant:"),
+				'live database' => static fn (int $tenant) => Redis::select($tenant),
+			],
+			'predis' => [
+				'live prefix' => static fn (int $tenant) => Redis::client()->getOptions()->prefix->setPrefix("$tenant:"),
+			],
+		];
+		foreach ($only as $client => $switches) {
+			foreach ($both + $switches as $name => $switch) {
+				yield "$client: $name" => [$client, $switch];
+			}
+		}
+	}
+
+	#[DataProvider('switches')]
+	public function testEachTenantHasItsOwnLock(string $client, Closure $switch): void
+	{
+		$this->useClient($client);
+		$take = static fn (string $store) => Cache::store($store)->lock('a', 100)->get();
+		$this->assertTrue($take('redislock'));
+		$locks = [];
+		foreach ([5, 6] as $tenant) {
+			$switch($tenant);
+			$this->assertTrue(($locks[$tenant] = Cache::lock('a', 100))->get());
+			$this->assertFalse($take('stock'));
+		}
+		$this->assertTrue($locks[5]->release());
+		$this->assertFalse($take('stock'));
+		$switch(5);
+		$this->assertSame([true, false], [$take('stock'), $take('redislock')]);
+	}
+
+	#[DataProvider('clients')]
+	public function testAChangeOfTheConfigurationThatLaravelIgnores(string $client): void
+	{
+		$this->useClient($client);
+		Cache::get('page');
+		config(['database.redis.options.prefix' => 'tenant:', 'database.redis.default.database' => 5]);
+		$this->assertTrue(Cache::lock('a', 100)->get());
+		$this->assertFalse(Cache::store('stock')->lock('a', 100)->get());
+		$this->assertFalse(Cache::lock('a', 100)->get());
+	}
+
+	public function testEveryCacheManagerHasTheDriver(): void
+	{
+		$this->assertTrue(Cache::lock('a', 100)->get());
+		$make = fn () => new class ($this->app) extends CacheManager {
+		};
+		$managers = [
+			fn () => tap($this->app)->extend('cache', $make)->make('cache'),
+			fn () => tap($this->app)->instance('cache', $make())->make('cache'),
+			fn () => tap($this->app)->singleton('cache', $make)->make('cache'),
+			fn () => tap($this->app)->bind('globalCache', $make)->make('globalCache'),
+			fn () => tap($make(), CacheDriver::addTo(...)),
+		];
+		foreach ($managers as $manager) {
+			$this->assertFalse($manager()->tags('tenant')->lock('a', 100)->get());
+		}
+	}
+
+	public function testALockOpensNoConnectionOfLaravel(): void
+	{
+		$this->assertSame(7, Cache::lock('a', 100)->get(fn () => 7));
+		$this->assertEmpty(Redis::connections());
+	}
+}
