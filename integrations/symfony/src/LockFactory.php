@@ -13,6 +13,8 @@ use Symfony\Component\Lock\LockFactory as SymfonyLockFactory;
  */
 class LockFactory extends SymfonyLockFactory
 {
+	private bool $isFenced = true;
+
 	public function __construct(private readonly LockStore|MigratingLockStore $lockStore)
 	{
 		parent::__construct($lockStore);
@@ -25,6 +27,19 @@ class LockFactory extends SymfonyLockFactory
 
 	public function createLockFromKey(Key $key, ?float $ttl = 300.0, bool $autoRelease = true): FencingLock
 	{
-		return new FencingLock($key, $this->lockStore, $ttl, $autoRelease, $this->logger);
+		return new FencingLock($key, $this->lockStore, $ttl, $autoRelease, $this->logger, $this->isFenced);
+	}
+
+	/**
+	 * @internal For the locks that Symfony takes for itself, such as one for each visitor of a rate limiter. Nobody reads
+	 * their fences, so Redis keeps them only briefly.
+	 */
+	public static function withoutFences(?SymfonyLockFactory $factory): ?SymfonyLockFactory
+	{
+		if ($factory instanceof self) {
+			$factory = clone $factory;
+			$factory->isFenced = false;
+		}
+		return $factory;
 	}
 }
