@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony;
 
 use InvalidArgumentException;
+use RedisLock\Tool\Duration;
 
 /**
  * Writes one DSN of Redis for the extension. It may have the forms that symfony/cache has for its connections, and that
@@ -19,6 +20,7 @@ final class RedisDsn
 	private const OPTIONS = [
 		'host', 'auth', 'dbindex', 'ssl', 'cluster', 'redis_cluster', 'sentinel', 'redis_sentinel', 'sentinel_master', 'class',
 		'failover', 'lazy', 'persistent', 'persistent_id', 'read_timeout', 'retry_interval', 'tcp_keepalive',
+		'timeout', 'cluster_command_timeout', 'cluster_relay_context',
 	];
 
 	/** PHP's name of an option of TLS => that of a DSN. */
@@ -30,6 +32,9 @@ final class RedisDsn
 		'peer_name' => 'peer_name',
 		'verify_peer' => 'verify_peer',
 	];
+
+	/** These change neither whom a connection trusts nor whether it is encrypted. */
+	private const IGNORED_TLS_OPTIONS = ['capture_peer_cert', 'capture_peer_cert_chain', 'disable_compression', 'SNI_enabled'];
 
 	/**
 	 * @param string $scheme redis, rediss or unix
@@ -66,20 +71,37 @@ final class RedisDsn
 			);
 		}
 
-		$query = ['db' => $options['dbindex'] ?? null, 'sentinel' => $sentinel];
+		$database = ($options['dbindex'] ?? '') === '' ? null : $options['dbindex'];
+		$query = ['timeout' => self::timeout($options['timeout'] ?? null), 'db' => $database, 'sentinel' => $sentinel];
 		if ($scheme === 'redis' && preg_match('~^(?![/\d]+$)(/.+?)(?:/(\d+)?)?$~D', $host, $path) === 1) {
 			[$scheme, $host] = ['unix', $path[1]];
 			$query['db'] = $path[2] ?? $query['db'];
+		}
+		// phpredis turns TLS on when it gets options for it.
+		if ($scheme === 'redis' && !empty($options['ssl'])) {
+			$scheme = 'rediss';
 		}
 		if ($sentinel !== null && $auth !== []) {
 			$query += ['sentinel_user' => count($auth) > 1 ? $auth[0] : null, 'sentinel_password' => end($auth)];
 		}
 		if ($scheme === 'rediss') {
-			$query += self::tls((array) ($options['ssl'] ?? []));
+			$query += self::tls(is_array($options['ssl'] ?? null) ? $options['ssl'] : []);
 		}
 		$translated = http_build_query($query, '', '&', PHP_QUERY_RFC3986);
 		$all = [...$ours, ...($translated === '' ? [] : [$translated]), ...array_map(static fn (string $seed) => "seed=$seed", $more)];
 		return "$scheme://$login$host" . ($all === [] ? '' : '?' . implode('&', $all));
+	}
+
+	/** To Symfony's clients 0 or less means "the default", and they know no upper limit. */
+	private static function timeout(mixed $value): ?string
+	{
+		try {
+			$seconds = is_numeric($value) ? (float) $value : Duration::seconds($value, 'timeout');
+		} catch (InvalidArgumentException) {
+			// The extension refuses it, and knows what a message may quote.
+			return is_string($value) ? $value : '?';
+		}
+		return $seconds > 0.0 ? (string) round(min(max($seconds, 0.001), 3600.0), 6) : null;
 	}
 
 	/** @param string $name host, host:port, or the path of a socket with a colon behind it */
@@ -104,12 +126,23 @@ final class RedisDsn
 			if ($name === 'verify_peer_name' && ($on || $unverified) || $name === 'allow_self_signed' && (!$on || $unverified)) {
 				continue;
 			}
+			if (in_array($name, self::IGNORED_TLS_OPTIONS, true)) {
+				continue;
+			}
 			$options[self::TLS_OPTIONS[$name] ?? throw new InvalidArgumentException(sprintf(
 				'A lock has no option ssl[%s]. There are: ssl[%s].',
 				$name,
 				implode('], ssl[', array_keys(self::TLS_OPTIONS)),
-			))] = $value;
+			))] = $name === 'verify_peer' ? self::flag($value) : $value;
 		}
-		return $options;
+		// PHP looks for a key that is not named in the file of the certificate.
+		return isset($options['cert']) ? $options + ['key' => $options['cert']] : $options;
+	}
+
+	/** A word that is neither true nor false stays, so that the extension refuses it and does not stop verifying. */
+	private static function flag(string $value): string
+	{
+		$on = $value === '' ? null : filter_var($value, FILTER_VALIDATE_BOOL, FILTER_NULL_ON_FAILURE);
+		return $on === null ? $value : (string) (int) $on;
 	}
 }
