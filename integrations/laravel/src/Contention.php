@@ -12,7 +12,7 @@ use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Carbon;
 use LogicException;
-use ReflectionMethod;
+use RedisLock\Laravel\Unique\QueuedJobs;
 use ReflectionProperty;
 
 /**
@@ -41,7 +41,11 @@ final class Contention
 
 	private function __construct(private readonly RedisJob|DatabaseJob $job, private readonly int $seconds)
 	{
-		[$this->since, $this->refunds] = $job->payload()[self::FIELD] ?? [Carbon::now()->getTimestamp(), 0];
+		$payload = $job->payload();
+		$record = $payload[self::FIELD] ?? null;
+		// Horizon's Retry fires no event. It queues a copy that names the job that it repeats.
+		$isCurrent = $record !== null && ($record[2] ?? null) === ($payload['retry_of'] ?? null);
+		[$this->since, $this->refunds] = $isCurrent ? $record : [Carbon::now()->getTimestamp(), 0];
 	}
 
 	/** @return self|null null: the job is not in a real queue */
@@ -76,7 +80,7 @@ final class Contention
 		}
 		// Unlike the reserved copy, the raw body of a Redis job does not count this attempt yet.
 		$payload = json_decode($this->job->getRawBody(), flags: JSON_THROW_ON_ERROR);
-		$payload->{self::FIELD} = [$this->since, $this->refunds + 1];
+		$payload->{self::FIELD} = [$this->since, $this->refunds + 1, ...(array) ($payload->retry_of ?? [])];
 		if ($this->job instanceof RedisJob) {
 			self::replaceInRedis($this->job, self::encode($payload));
 		} else {
@@ -90,9 +94,7 @@ final class Contention
 	private static function replaceInRedis(RedisJob $job, string $payload): void
 	{
 		$queue = $job->getRedisQueue();
-		// Laravel 13 adds a hash tag on a cluster.
-		$method = method_exists($queue, 'getQueueRedisKey') ? 'getQueueRedisKey' : 'getQueue';
-		$key = (new ReflectionMethod($queue, $method))->invoke($queue, $job->getQueue()) . ':reserved';
+		$key = QueuedJobs::redisKey($queue, $job->getQueue()) . ':reserved';
 		// @phpstan-ignore-next-line Laravel's eval() has other parameters than that of phpredis
 		if ($queue->getConnection()->eval(self::REPLACE, 1, $key, $job->getReservedJob(), $payload)) {
 			(new ReflectionProperty(RedisJob::class, 'reserved'))->setValue($job, $payload);

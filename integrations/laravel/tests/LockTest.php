@@ -67,12 +67,11 @@ final class LockTest extends ApplicationTestCase
 	#[DataProvider('waysToIgnoreTheRelease')]
 	public function testAReleaseIsAwaitedByDefault(\Closure $run, string $name): void
 	{
+		config(['redislock.timeout' => 1]);
 		$problems = $this->collectReports();
 		$redis = $this->redis();
 		try {
 			$run(fn () => $redis->rawCommand('CLIENT', 'PAUSE', '60000', 'WRITE'));
-		} catch (RedisLock\FailureException $problem) {
-			$problems[] = $problem;
 		} finally {
 			$redis->rawCommand('CLIENT', 'UNPAUSE');
 		}

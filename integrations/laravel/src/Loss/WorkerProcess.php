@@ -61,7 +61,7 @@ final class WorkerProcess
 
 	private function end(): void
 	{
-		if (function_exists('pcntl_alarm')) {
+		if (function_exists('pcntl_alarm') && function_exists('pcntl_signal')) {
 			// The destructor of an interrupted client may wait for a reply that never comes.
 			pcntl_signal(SIGALRM, SIG_DFL);
 			pcntl_alarm(self::EXIT_SECONDS);

@@ -8,6 +8,7 @@ use Illuminate\Database\Schema\Blueprint;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use Illuminate\Support\Facades\Schema;
+use Laravel\Horizon\Horizon;
 
 /** Real workers on a real queue. */
 abstract class QueueTestCase extends ApplicationTestCase
@@ -64,10 +65,11 @@ abstract class QueueTestCase extends ApplicationTestCase
 		config(['queue.default' => $queue]);
 	}
 
-	/** Starts a worker. */
+	/** Starts a worker: Horizon's, where Horizon is installed. */
 	protected function worker(string ...$options): Process
 	{
-		return $this->artisanProcess('queue:work', $this->queue, '--sleep=0.02', ...$options);
+		$command = class_exists(Horizon::class) && $this->queue === 'redis' ? 'horizon:work' : 'queue:work';
+		return $this->artisanProcess($command, $this->queue, '--sleep=0.02', '--tries=1', ...$options);
 	}
 
 	/** Lets a worker do one job (or find none), and waits for its end. */
