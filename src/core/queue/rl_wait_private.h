@@ -58,6 +58,9 @@ void rl_waiter_schedule_poke(rl_waiter *waiter, int64_t left_ms);
 /* Takes the second connection, and pokes as soon as it can. */
 void rl_waiter_begin_poke(rl_waiter *waiter);
 
+/* Gives the second connection up. Releases that were on it before the poke still arrive. */
+void rl_waiter_discard_poker(rl_waiter *waiter);
+
 /* Looks at the second connection. */
 void rl_waiter_check_poke(rl_waiter *waiter);
 

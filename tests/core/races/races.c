@@ -99,11 +99,10 @@ static void give_up(rl_lock *lock, rl_client *client, int way)
 static void *work(void *number)
 {
 	unsigned seed = (unsigned) (intptr_t) number;
-	rl_outages outages = {0};
 	rl_masters *masters = NULL;
 	rl_runtime runtime = {
 		.now = hook_now, .wall = hook_wall, .process = hook_process, .random = hook_random, .interrupted = hook_interrupted,
-		.connections = rl_pool_new(), .outages = &outages, .masters = &masters
+		.connections = rl_pool_new(), .masters = &masters
 	};
 	rl_client settings = {
 		.runtime = &runtime, .topology = &rl_topology_server, .timeout_us = 5 * RL_US_PER_S,

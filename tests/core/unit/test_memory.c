@@ -446,9 +446,7 @@ static void fail_each_allocation_of(call *run, const char *reply, rl_status expe
 	atomic_store(&answer, reply);
 	assert_int_equal(pthread_create(&thread, NULL, serve, &peer), 0);
 	for (int n = 0;; n++) {
-		rl_outages outages = {0};
 		rl_runtime runtime = {
-			.outages = &outages,
 			.now = runtime_now,
 			.process = runtime_process,
 			.random = runtime_random,

@@ -18,7 +18,7 @@ $lock->acquire();
 $lock->release();
 $before = open_descriptors();
 
-// 16 parked ones at the most, and one that is in use.
+// Three parked ones at the most, and one that is in use.
 $abandon = function () use ($client, $before): int {
 	$most = 0;
 	for ($i = 0; $i < 40; $i++) {
@@ -32,7 +32,7 @@ $abandon = function () use ($client, $before): int {
 	return $most;
 };
 $proxy->onCommand('acquire', 'hold', times: 0);
-between(2, 18, $abandon(), 'a bounded number, while 80 were abandoned');
+between(2, 4, $abandon(), 'a bounded number, while 80 were abandoned');
 $proxy->clear();
 $proxy->release();
 $proxy->waitQuiet();
@@ -46,7 +46,7 @@ same([], $forEver, 'what those have taken that were closed to stay within the bo
 
 // Nothing ever comes, and then the connection breaks.
 $proxy->onReply('acquire', 'swallow', times: 0);
-between(2, 18, $abandon(), 'a bounded number again');
+between(2, 4, $abandon(), 'a bounded number again');
 $proxy->clear();
 $proxy->hangUp();
 check($lock->acquire() > 0, 'the next call just works');

@@ -29,8 +29,8 @@ foreach (['kept' => false, 'destroyed' => true] as $what => $destroy) {
 		unset($lock);
 	}
 	$server->signal('CONT');
-	// Two sends, and the release of each behind it; and what the destructor wrote of both.
-	$wait($destroy ? 6 : 4);
+	// Two sends, and the release of each behind it; and what the destructor wrote of both, there and behind a probe.
+	$wait($destroy ? 9 : 4);
 	same(0, $redis->must('EXISTS', lock_key($what)), "$what: everything ran, and nothing is locked");
 	if (!$destroy) {
 		check($lock->acquire() > 0, "$what: and the next acquire gets it");

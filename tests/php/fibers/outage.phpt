@@ -17,7 +17,7 @@ on_loop(function () use ($server) {
 	$wait = fn () => throws(RedisLock\FailureException::class, fn () => $client->lock('job')->acquire(3.0), 'it fails');
 	$tasks = array_map(fn () => new Task(fn () => $wait() instanceof RedisLock\UncertainException), range(1, 10));
 	$server->signal('STOP');
-	between(1, 4, count(array_filter(join_all($tasks))), 'fibers that waited for an answer of their own');
+	between(0, 1, count(array_filter(join_all($tasks))), 'fibers that waited for an answer of their own');
 	$server->signal('CONT');
 });
 

@@ -567,6 +567,9 @@ final class Proxy
 			}
 			return $this->scripts[$hash] ?? 'script';
 		}
+		if ($name === 'EVALSHA' && ($words[1] ?? '') === str_repeat('0', 40)) {
+			return 'probe';
+		}
 		return $name === 'EVALSHA' ? $this->scripts[$words[1] ?? ''] ?? 'script' : $name;
 	}
 

@@ -1,0 +1,115 @@
+/* What a pool knows about servers that fail, and how it bounds its connections to them. */
+#include "rl_pool_private.h"
+
+#include <string.h>
+
+enum {
+	/* One unanswered connection may be a dead path. If a second one is unanswered too, it is the server. */
+	STALLED_AT = 2,
+	MAX_PARKED_PER_SERVER = 3
+};
+
+static bool leads_to(const entry *each, const rl_endpoint *server)
+{
+	return strcmp(rl_connection_endpoint(each->connection)->address, server->address) == 0;
+}
+
+static bool is_unanswered(const entry *each)
+{
+	return each->use == USE_PARKED && !each->overtaken && !rl_connection_is_retired(each->connection);
+}
+
+rl_health *rl_pool_health(const rl_pool *pool, const rl_endpoint *server)
+{
+	return rl_health_find(pool->health, server);
+}
+
+bool rl_pool_is_silent(const rl_pool *pool, const rl_endpoint *server)
+{
+	const rl_health *health = rl_pool_health(pool, server);
+
+	return health != NULL && health->silent;
+}
+
+bool rl_pool_any_spared(const rl_pool *pool, int64_t moment)
+{
+	return rl_health_any_spared(pool->health, moment);
+}
+
+rl_health *rl_pool_note_failure(rl_pool *pool, const rl_endpoint *server, bool silent, int64_t moment)
+{
+	rl_health *health = rl_health_add(&pool->health, server, moment);
+
+	if (health != NULL) {
+		health->silent = silent;
+	}
+	return health;
+}
+
+void rl_pool_note_answer(rl_pool *pool, const rl_endpoint *server)
+{
+	for (entry *each = pool->first; each != NULL; each = each->next) {
+		if (each->use == USE_PARKED && leads_to(each, server)) {
+			each->overtaken = true;
+		}
+	}
+	if (pool->health != NULL) {
+		rl_health_remove(&pool->health, server);
+	}
+}
+
+bool rl_pool_is_stalled(const rl_pool *pool, const rl_endpoint *server)
+{
+	int parked = 0, busy = 0;
+
+	for (const entry *each = pool->first; each != NULL; each = each->next) {
+		if (leads_to(each, server)) {
+			parked += is_unanswered(each);
+			busy += each->use == USE_BUSY;
+		}
+	}
+	/* The connection of a waiter counts towards the bound too. */
+	return parked > 0 && parked + busy >= STALLED_AT;
+}
+
+void rl_pool_add_probe(const rl_pool *pool, entry *added)
+{
+	const rl_endpoint *server = rl_connection_endpoint(added->connection);
+	const rl_health *health = rl_pool_health(pool, server);
+	/* A node of a cluster would redirect a key at once, although it is paused. */
+	const bool keyed = health != NULL && server->deployment == NULL;
+
+	rl_connection_begin_with_probe(added->connection,
+		keyed ? rl_slice_make(health->key.data, health->key.length) : rl_slice_text(""));
+	added->probes = true;
+}
+
+/*
+ * A paused server forgets the commands of a connection that is closed, and releases may be among them. So only a
+ * connection that it has passed over is closed.
+ */
+void rl_pool_make_room(rl_pool *pool, const rl_endpoint *server)
+{
+	entry **link = &pool->first;
+	int parked = 0;
+
+	while (*link != NULL) {
+		if ((*link)->use == USE_PARKED && leads_to(*link, server) && ++parked > MAX_PARKED_PER_SERVER
+			&& (*link)->overtaken) {
+			rl_pool_remove(link);
+		} else {
+			link = &(*link)->next;
+		}
+	}
+}
+
+rl_connection *rl_pool_last_parked(const rl_pool *pool, const rl_endpoint *endpoint)
+{
+	for (const entry *each = pool->first; each != NULL; each = each->next) {
+		if (is_unanswered(each) && rl_connection_can_send(each->connection)
+			&& strcmp(rl_connection_endpoint(each->connection)->identity, endpoint->identity) == 0) {
+			return each->connection;
+		}
+	}
+	return NULL;
+}

@@ -1,0 +1,47 @@
+/* What pool.c (taking and giving back) and pool_health.c (servers that fail) share, and nobody else. */
+#ifndef RL_POOL_PRIVATE_H
+#define RL_POOL_PRIVATE_H
+
+#include "rl_pool.h"
+#include "rl_returned.h"
+
+typedef enum use {
+	USE_BUSY,
+	USE_IDLE,
+	USE_SPARE,
+	USE_PARKED
+} use;
+
+typedef struct entry {
+	struct entry *next; /* the most recently used one first */
+	rl_connection *connection;
+	use use;
+	bool probes;    /* it began with a probe, whose answer the pool has not seen yet */
+	bool overtaken; /* parked, and the server has answered on another connection since */
+} entry;
+
+struct rl_pool {
+	entry *first;
+	int process;
+	rl_stats *stats;
+	int64_t idle_us; /* after this time without a command an idle connection is closed */
+	rl_returned *returned;
+	rl_health *health;
+	bool used; /* since the last request has ended */
+	bool parks_nothing;
+	int broken; /* connections that were, and in whose place none was opened yet */
+};
+
+/* Takes *link out of the list and closes its connection. */
+void rl_pool_remove(entry **link);
+
+/* Whether the server has left so many connections unanswered that a new one must begin with a probe. */
+bool rl_pool_is_stalled(const rl_pool *pool, const rl_endpoint *server);
+
+/* Makes a connection that was just opened begin with a probe. */
+void rl_pool_add_probe(const rl_pool *pool, entry *added);
+
+/* Before a connection to the server is opened: closes the oldest overtaken ones, if too many are parked. */
+void rl_pool_make_room(rl_pool *pool, const rl_endpoint *server);
+
+#endif
