@@ -55,11 +55,16 @@ final class DropInTest extends TestCase
 		$writer = Child::fork(function ($listen, $say) use ($locks) {
 			$say(json_encode([$locks->createLock('a')->acquire(true)]));
 		});
-		$stranger = (new LockFactory(new LockStore($client)))->createLock('a');
 		Eventually::true('the writer waits', fn () => $client->inspect('a')['waiters'] > 0);
-		$this->assertFalse($stranger->acquireRead());
+		$this->assertNull($client->lock('a')->acquireRead(), 'a reader that is not nested stands behind the writer');
 
-		[$inner, $third] = [$locks->createLock('a'), $locks->createLock('a')];
+		// The same name with another prefix is another lock.
+		$elsewhere = new Client(str_replace('redislock+', '', Redis::shared()->dsn), 'other:', timeout: 10.0);
+		($held = $elsewhere->lock('a', 300.0))->acquire();
+		$this->assertFalse((new LockFactory(new LockStore($elsewhere)))->createLock('a')->acquireRead());
+
+		$inner = (new LockFactory(new LockStore(Redis::shared()->client(10.0), maxWait: 30.0)))->createLock('a');
+		$third = $locks->createLock('a');
 		$this->assertSame([true, true], [$inner->acquireRead(true), $third->acquireRead()]);
 		$this->assertFalse($third->acquire(), 'others still read');
 		$third->release();
