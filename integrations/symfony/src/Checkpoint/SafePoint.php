@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Checkpoint;
 
+use RedisLock\Symfony\Messenger\Dispatch;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Mailer\Event\MessageEvent;
 use Symfony\Component\Messenger\Envelope;
@@ -50,11 +51,13 @@ final class SafePoint
 	/** @param object $lock its guard() runs the handler. The callers of that method do not count */
 	public static function isHere(object $lock): bool
 	{
+		$frames = debug_backtrace();
+		$isGuard = static fn (array $one): bool => $one['function'] === 'guard' && ($one['object'] ?? null) === $lock;
+		// The middleware of a synchronous message commits after guard() has returned.
+		$isDispatch = static fn (array $one): bool => ($one['object'] ?? null) instanceof Dispatch;
+		$end = array_key_first(array_filter($frames, $isGuard) ?: array_filter($frames, $isDispatch));
 		$callee = null;
-		foreach (debug_backtrace() as $frame) {
-			if ($frame['function'] === 'guard' && ($frame['object'] ?? null) === $lock) {
-				break;
-			}
+		foreach (array_slice($frames, 0, $end) as $frame) {
 			if (self::isFramework($frame['class'] ?? '') && !self::bearsException($frame, $callee)) {
 				return false;
 			}

@@ -35,12 +35,21 @@ final class Handling
 		$this->acknowledgements[] = [$stamp, $envelope, $problem, $isCommitted];
 	}
 
-	public function end(): void
+	public function rollBackIfRefused(): void
 	{
-		$refusal = $this->scope->refusal();
-		if ($refusal !== null) {
+		if ($this->scope->refusal() !== null) {
 			$this->connections->rollBackTo($this->levels);
 		}
+	}
+
+	public function hasAcknowledgements(): bool
+	{
+		return $this->acknowledgements !== [];
+	}
+
+	public function sendAcknowledgements(): void
+	{
+		$refusal = $this->scope->refusal();
 		foreach ($this->acknowledgements as [$stamp, $envelope, $problem, $isCommitted]) {
 			$refusal === null || $isCommitted
 				? $stamp->ack($envelope, $problem)
