@@ -193,7 +193,8 @@ abstract class TransportTestCase extends FenceTestCase
 	{
 		return count(array_filter(
 			$this->app->service('logger')->lines,
-			static fn (array $line): bool => str_contains($line['message'], $text) && $line['context']['count'] === $count,
+			static fn (array $line): bool =>
+				str_contains($line['message'], $text) && $line['context']['count'] === $count,
 		));
 	}
 
