@@ -6,6 +6,8 @@
 #include <stddef.h>
 
 #ifdef __linux__
+# include <pthread.h>
+# include <stdbool.h>
 # include <sys/mman.h>
 #endif
 
@@ -15,13 +17,35 @@
  */
 static atomic_int *known;
 
+#ifdef MADV_WIPEONFORK
+/* Linux refuses the advice for a shared page. A system that accepts it there, as QEMU 7.2 does, ignores it everywhere. */
+static bool ignores_advice(size_t size)
+{
+	void *page = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	bool accepted;
+
+	if (page == MAP_FAILED) {
+		return true;
+	}
+	accepted = madvise(page, size, MADV_WIPEONFORK) == 0;
+	munmap(page, size);
+	return accepted;
+}
+
+/* For a system that checks the advice and still does not follow it. */
+static void wipe(void)
+{
+	atomic_store_explicit(known, 0, memory_order_relaxed);
+}
+#endif
+
 void rl_process_begin(void)
 {
 #ifdef MADV_WIPEONFORK
 	size_t size = (size_t) sysconf(_SC_PAGESIZE);
 	void *page;
 
-	if (known != NULL) {
+	if (known != NULL || ignores_advice(size)) {
 		return;
 	}
 	page = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -33,6 +57,10 @@ void rl_process_begin(void)
 		return;
 	}
 	known = page;
+	if (pthread_atfork(NULL, NULL, wipe) != 0) {
+		known = NULL;
+		munmap(page, size);
+	}
 #endif
 }
 
