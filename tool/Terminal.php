@@ -63,6 +63,9 @@ final class Terminal
 	/** What stty says; "" if there is none. */
 	public static function stty(string ...$arguments): string
 	{
+		if (!function_exists('proc_open')) {
+			return '';
+		}
 		// Ctrl-Z goes to all that the terminal runs. If it stopped stty, we would wait for it, and nobody could go on.
 		// Not through a shell: some clear the mask.
 		$blocks = function_exists('pcntl_sigprocmask');
