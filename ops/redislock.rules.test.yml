@@ -256,3 +256,24 @@ tests:
               summary: There are no metrics of redislock.
               description: No target answers, or redislock.stats is off.
               runbook: docs/metrics.md#redislocknotscraped
+
+  # An hourly job: the third run fails on one host, and finds the lock held on the other.
+  - name: a rare job fails
+    interval: 1m
+    input_series:
+      - {series: 'redislock_attempts_total{job="node", instance="a", worker="report"}', values: '1x59 2x59 3x59'}
+      - {series: 'redislock_acquired_total{job="node", instance="a", worker="report"}', values: '1x59 2x119'}
+      - {series: 'redislock_errors_total{job="node", instance="a", worker="report", kind="connection"}', values: '0x119 1x59'}
+      - {series: 'redislock_attempts_total{job="node", instance="b", worker="report"}', values: '1x59 2x59 3x59'}
+      - {series: 'redislock_acquired_total{job="node", instance="b", worker="report"}', values: '0x179'}
+      - {series: 'redislock_errors_total{job="node", instance="b", worker="report", kind="connection"}', values: '0x179'}
+    alert_rule_test:
+      - {eval_time: 110m, alertname: RedislockWorkerFailing}
+      - eval_time: 125m
+        alertname: RedislockWorkerFailing
+        exp_alerts:
+          - exp_labels: {job: node, instance: a, worker: report, severity: warning}
+            exp_annotations:
+              summary: A worker or cron job cannot take its locks.
+              description: The attempts of report on a in the last hour have failed.
+              runbook: docs/metrics.md#redislockworkerfailing

@@ -55,6 +55,19 @@ groups:
           description: "{{ $value | humanizePercentage }} of the calls of {{ $labels.job }} fail."
           runbook: docs/metrics.md#redislockfailing
 
+      # A job that runs once an hour or once a night never fails for 5 minutes in a row.
+      - alert: RedislockWorkerFailing
+        expr: |
+          sum by (job, instance, worker) (increase(redislock_errors_total{worker!="", kind!="lost"}[1h]))
+            / (sum by (job, instance, worker) (increase(redislock_attempts_total[1h])) > 0) > 0.9
+          unless sum by (job, instance, worker) (increase(redislock_acquired_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A worker or cron job cannot take its locks.
+          description: The attempts of {{ $labels.worker }} on {{ $labels.instance }} in the last hour have failed.
+          runbook: docs/metrics.md#redislockworkerfailing
+
       - alert: RedislockUncertain
         expr: sum by (job) (increase(redislock_errors_total{kind="uncertain"}[15m])) > 5
         labels:

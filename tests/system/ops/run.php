@@ -121,6 +121,49 @@ foreach ($documented[1] as $name) {
 	expect(isset($types[$name]), "docs/metrics.md has $name, which there is not");
 }
 
+// The manual's recipe for cron, run by real processes: two runs succeed, and then Redis is away.
+preg_match('/^function write_metrics.*?^}/ms', $page, $recipe);
+file_put_contents("$folder/job.php", "<?php\n$recipe[0]\n" . <<<'PHP'
+	try {
+		(new RedisLock\Client($argv[1], timeout: 30.0, retryFor: 0.0))->lock($argv[2])->synchronized(fn () => null);
+	} catch (RedisLock\FailureException) {
+	}
+	write_metrics(__DIR__, 'cron');
+	readfile(write_metrics(__DIR__, 'cron'));
+	PHP);
+// The options of this PHP, which load the extension.
+$php = array_slice(explode("\0", rtrim(file_get_contents('/proc/self/cmdline'), "\0")), 0, -count($argv));
+$runs = [];
+for ($run = 0; $run < 14; $run++) {
+	$job = [...$php, "$folder/job.php", $run < 2 ? "unix://$socket" : "unix://$folder/away", 'cron a:' . getmypid()];
+	$written = (string) shell_exec(implode(' ', array_map(escapeshellarg(...), $job)));
+	preg_match_all('/^(redislock_(?:attempts|acquired|errors)_total.*) (\S+)$/m', $written, $samples, PREG_SET_ORDER);
+	foreach ($samples as [, $series, $value]) {
+		$runs[$series][$run] = $value;
+	}
+}
+$ran = promtool($written, 'check', 'metrics');
+expect($ran['status'] === 0 && $ran['output'] === '', "the file of a cron job: $ran[output]");
+expect(str_contains($written, 'redislock_attempts_total{worker="cron",group="cron a"} 14'), 'each run must count once');
+// The alert, the minutes between two runs, and a minute in which it must fire.
+foreach ([['RedislockFailing', 1, 13], ['RedislockWorkerFailing', 120, 245]] as [$alert, $period, $minute]) {
+	$input = [];
+	foreach ($runs as $series => $values) {
+		$scrapes = array_map(fn (string $value): string => str_repeat("$value ", $period), $values);
+		$input[] = ['series' => $series, 'values' => trim(implode($scrapes))];
+	}
+	$firing = "count(ALERTS{alertname=\"$alert\", alertstate=\"firing\"})";
+	$expected = [
+		['expr' => $firing, 'eval_time' => 2 * $period - 1 . 'm', 'exp_samples' => []],
+		['expr' => $firing, 'eval_time' => "{$minute}m", 'exp_samples' => [['labels' => '{}', 'value' => 1]]],
+	];
+	$test = ['interval' => '1m', 'input_series' => $input, 'promql_expr_test' => $expected];
+	$file = ['rule_files' => [OPS . '/redislock.rules.yml'], 'tests' => [$test]];
+	file_put_contents("$folder/cron.yml", json_encode($file, JSON_UNESCAPED_SLASHES));
+	$ran = promtool('', 'test', 'rules', "$folder/cron.yml");
+	expect($ran['status'] === 0, "a cron job that fails every $period min does not raise $alert: $ran[output]");
+}
+
 // The dashboard: every expression is one that Prometheus understands, about metrics and labels that there are.
 $dashboard = json_decode(file_get_contents(OPS . '/grafana-dashboard.json'), true, 512, JSON_THROW_ON_ERROR);
 $recorded = "groups:\n  - name: dashboard\n    rules:\n";
