@@ -37,7 +37,7 @@ final class OctaneTest extends QueueTestCase
 			dispatch(new UniqueJob('a'));
 		});
 		$owner = $this->assertLocked(self::uniqueName(new UniqueJob('a')));
-		$this->assertStringContainsString($owner, Queue::pop()->getRawBody());
+		$this->assertStringContainsString($owner, $octane->send(fn () => Queue::pop()->getRawBody()));
 	}
 
 	public function testEachRequestHasItsOwnConfiguration(): void

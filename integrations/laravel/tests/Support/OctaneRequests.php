@@ -76,6 +76,8 @@ final class OctaneRequests implements Client
 	{
 		[$this->work, $this->result, $this->problem] = [$work, null, null];
 		$this->worker->handle(Request::create('/octane'), new RequestContext());
+		// The test's tearDown() uses the database outside a request.
+		app('db')->setApplication(app());
 		return $this->problem === null ? $this->result : throw $this->problem;
 	}
 
