@@ -94,7 +94,8 @@ final class ConnectorSettings
 	 */
 	public static function ofPhpredisCluster(array $seed, array $options): array
 	{
-		$settings = ['database' => 0] + self::withPhpredisDefaults($options) + Arr::only($seed, ['ssl', 'context', 'replicas']);
+		$settings = ['database' => 0] + self::withPhpredisDefaults($options)
+			+ Arr::only($seed, ['ssl', 'context', 'replicas']);
 		if (isset($options['context'])) {
 			$settings['scheme'] = 'tls';
 		}

@@ -57,8 +57,13 @@ abstract class LaravelConnection extends RedisManager
 		if ($client instanceof RedisCluster) {
 			return ['prefix' => (string) $client->getOption(self::OPT_PREFIX)];
 		}
+		if (!is_object($client) || !method_exists($client, 'getHost')) {
+			return [];
+		}
 		try {
-			return !is_object($client) || !method_exists($client, 'getHost') || !($host = $client->getHost()) ? [] : [
+			/** @var \Redis $client or Relay, which has the same methods */
+			$host = $client->getHost();
+			return !$host ? [] : [
 				'prefix' => (string) $client->getOption(self::OPT_PREFIX),
 				'host' => $host,
 				'port' => $client->getPort(),

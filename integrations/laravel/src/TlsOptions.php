@@ -140,6 +140,6 @@ final class TlsOptions
 				return null;
 			}
 		}
-		return $names === [] ? null : str_replace('*', 'redis', $names[0]);
+		return $names === [] ? null : str_replace('*', 'redis', (string) $names[0]);
 	}
 }

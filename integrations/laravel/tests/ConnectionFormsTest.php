@@ -33,12 +33,14 @@ final class ConnectionFormsTest extends ApplicationTestCase
 	public static function setUpBeforeClass(): void
 	{
 		$file = $_SERVER['TEST_WORK'] . '/localhost';
+		$path = escapeshellarg($file);
 		exec('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 1 -subj /CN=localhost'
-			. sprintf(' -addext subjectAltName=DNS:localhost -keyout %1$s.key -out %1$s.crt 2>&1', escapeshellarg($file)));
+			. " -addext subjectAltName=DNS:localhost -keyout $path.key -out $path.crt 2>&1");
 		self::$places = ['%ca' => "$file.crt", '%key' => "$file.key"];
 		$tls = ['tls-cert-file' => "$file.crt", 'tls-key-file' => "$file.key", 'tls-ca-cert-file' => "$file.crt"];
 		$cluster = ['cluster-enabled' => 'yes', 'cluster-announce-ip' => '127.0.0.1'];
-		foreach (['server' => [], 'node' => $cluster, 'safenode' => $cluster + ['tls-cluster' => 'yes']] as $name => $more) {
+		$kinds = ['server' => [], 'node' => $cluster, 'safenode' => $cluster + ['tls-cluster' => 'yes']];
+		foreach ($kinds as $name => $more) {
 			$ports = ['port' => (string) free_port(), 'tls-port' => (string) free_port()];
 			self::$places += ["%$name" => $ports['port'], "%tls$name" => $ports['tls-port']];
 			self::$servers[$name] = RedisServer::start($ports + $tls + $more + ['tls-auth-clients' => 'optional']);
@@ -47,7 +49,8 @@ final class ConnectionFormsTest extends ApplicationTestCase
 			$more === [] || $redis->must('CLUSTER', 'ADDSLOTS', ...range(0, 16383));
 		}
 		self::$servers['sentinel'] = RedisServer::start([], tcp: true, sentinel: true);
-		self::$servers['sentinel']->connect()->must('SENTINEL', 'MONITOR', 'm', '127.0.0.1', self::$places['%server'], 1);
+		self::$servers['sentinel']->connect()
+			->must('SENTINEL', 'MONITOR', 'm', '127.0.0.1', self::$places['%server'], 1);
 		self::$places += ['%sentinel' => (string) self::$servers['sentinel']->port];
 		self::$places += ['%socket' => self::$servers['server']->socket];
 		foreach (['node', 'safenode'] as $name) {
@@ -89,31 +92,37 @@ final class ConnectionFormsTest extends ApplicationTestCase
 			'options of the connection' => $one(['options' => ['database' => 7]] + $plain),
 			'parameters' => $one($plain, ['parameters' => ['database' => 8, 'prefix' => 'no:'] + self::LOGIN]),
 			'parameters by name' => $one($plain, ['parameters' => ['default' => ['database' => 9]]]),
-			'login in a context' => $one(['context' => ['auth' => ['app', 'p@ss'], 'stream' => []], 'scheme' => 'tcp'] + $plain),
+			'login in a context' =>
+				$one(['context' => ['auth' => ['app', 'p@ss'], 'stream' => []], 'scheme' => 'tcp'] + $plain),
 			'unused TLS options' => $one(['scheme' => 'tcp', 'ssl' => $ca, 'context' => ['stream' => $ca]] + $plain),
 			'a driver' => $one(['driver' => 'phpredis'] + $plain),
 			'cluster' => $cluster($node, ['prefix' => 'all:']),
 			'cluster with a prefix in a node' => $cluster(['prefix' => 'no:'] + $node, ['prefix' => 'all:']),
-			'cluster with options' => ['clusters' => ['options' => ['prefix' => 'c:', 'cluster' => 'redis'], 'default' => [$node]]],
+			'cluster with options' =>
+				['clusters' => ['options' => ['prefix' => 'c:', 'cluster' => 'redis'], 'default' => [$node]]],
 		];
-		foreach ([
+		$ways = [
 			'by scheme' => ['scheme' => 'tls'] + $named,
 			'by host' => ['host' => 'tls://localhost'] + $named,
 			'by URL' => ['url' => 'rediss://app:p%40ss@localhost:%tlsserver/2'],
 			'by scheme beside a driver' => ['driver' => 'redis', 'scheme' => 'tls'] + $named,
-		] as $name => $connection) {
+		];
+		foreach ($ways as $name => $connection) {
 			$both["TLS $name"] = $one($connection + ['ssl' => $ca, 'context' => ['stream' => $ca]]);
 		}
-		foreach ([
+		$contexts = [
 			'unverified' => self::UNVERIFIED + ['cafile' => null],
 			'unverified by unset variables' => ['verify_peer' => null, 'verify_peer_name' => null],
 			'any name' => $ca + ['verify_peer_name' => false],
 			'another name' => $ca + ['peer_name' => 'localhost', 'SNI_enabled' => true, 'disable_compression' => true],
 			'self-signed' => ['allow_self_signed' => true, 'verify_peer_name' => false],
 			'ciphers' => self::UNVERIFIED + ['ciphers' => 'HIGH'],
-			'client certificate' => self::UNVERIFIED + ['local_cert' => '%ca', 'local_pk' => '%key', 'passphrase' => null],
-		] as $name => $ssl) {
-			$both["TLS, $name"] = $one(['scheme' => 'tls', 'host' => '127.0.0.1', 'ssl' => $ssl, 'context' => ['stream' => $ssl]] + $named);
+			'client certificate' =>
+				self::UNVERIFIED + ['local_cert' => '%ca', 'local_pk' => '%key', 'passphrase' => null],
+		];
+		foreach ($contexts as $name => $ssl) {
+			$address = ['scheme' => 'tls', 'host' => '127.0.0.1'] + $named;
+			$both["TLS, $name"] = $one(['ssl' => $ssl, 'context' => ['stream' => $ssl]] + $address);
 		}
 		$sentinel = ['replication' => 'sentinel', 'service' => 'm', 'parameters' => ['database' => 4] + self::LOGIN];
 		$only = [
@@ -124,22 +133,29 @@ final class ConnectionFormsTest extends ApplicationTestCase
 				'TLS by context' => $one(['context' => ['stream' => $ca]] + self::LOGIN + $named),
 				'TLS by a context for all' => $one($named, ['context' => ['stream' => self::UNVERIFIED]]),
 				'TLS by a scheme for all' => $one($named, ['scheme' => 'tls', 'context' => ['stream' => $ca]]),
-				'TLS of one version' => $one(['host' => 'tlsv1.2://localhost', 'context' => ['stream' => $ca]] + $named),
+				'TLS of one version' =>
+					$one(['host' => 'tlsv1.2://localhost', 'context' => ['stream' => $ca]] + $named),
 				'cluster with a login' => $cluster($node, ['password' => ['app', 'p@ss']]),
 				'cluster with TLS by context' => $cluster($safeNode, ['context' => self::UNVERIFIED]),
-				'cluster with TLS for any name' => $cluster($safeNode, ['context' => $ca + ['verify_peer_name' => false]]),
+				'cluster with TLS for any name' =>
+					$cluster($safeNode, ['context' => $ca + ['verify_peer_name' => false]]),
 			],
 			'predis' => [
 				'socket' => $one(['scheme' => 'unix', 'path' => '%socket', 'database' => 2]),
 				'no host' => $one(['port' => '%server']),
 				'password that is a number' => $one('redis://app:123@127.0.0.1:%server'),
 				'TLS by parameters' => $one($named, ['parameters' => ['scheme' => 'tls', 'ssl' => $ca]]),
-				'master and replica' => $one(['tcp://127.0.0.1:1', 'tcp://127.0.0.1:%server?role=master&database=3'], ['replication' => 'predis']),
+				'master and replica' => $one(
+					['tcp://127.0.0.1:%node', 'tcp://127.0.0.1:%server?role=master&database=3'],
+					['replication' => 'predis'],
+				),
 				'keys spread over one server' => $cluster(['database' => 5] + $plain, ['cluster' => 'predis']),
 				'cluster with a login' => $cluster(self::LOGIN + $node, ['parameters' => self::LOGIN]),
-				'cluster with TLS by parameters' => $cluster($safeNode, ['parameters' => ['scheme' => 'tls', 'ssl' => self::UNVERIFIED]]),
+				'cluster with TLS by parameters' =>
+					$cluster($safeNode, ['parameters' => ['scheme' => 'tls', 'ssl' => self::UNVERIFIED]]),
 				'Sentinel' => $one(['tcp://127.0.0.1:%sentinel?timeout=5'], $sentinel + ['prefix' => 's:']),
-				'Sentinel among clusters' => ['clusters' => ['default' => ['tcp://127.0.0.1:%sentinel?timeout=5'], 'options' => $sentinel]],
+				'Sentinel among clusters' =>
+					['clusters' => ['default' => ['tcp://127.0.0.1:%sentinel?timeout=5'], 'options' => $sentinel]],
 			],
 		];
 		foreach ($only as $client => $forms) {
@@ -162,7 +178,7 @@ final class ConnectionFormsTest extends ApplicationTestCase
 	public function testAContextWithoutAScheme(): void
 	{
 		foreach ([['ssl' => self::UNVERIFIED], self::UNVERIFIED] as $context) {
-			$port = version_compare($this->app->version(), '13', '>=') ? '%tlsserver' : '%server';
+			$port = method_exists(PhpRedisConnector::class, 'normalizeContext') ? '%tlsserver' : '%server';
 			$this->useRedis(['default' => ['host' => '127.0.0.1', 'port' => $port, 'context' => $context]]);
 			$this->assertSame($this->seen('redislock'), $this->seen('stock'));
 		}
@@ -172,6 +188,7 @@ final class ConnectionFormsTest extends ApplicationTestCase
 	public static function tlsOnAPlainPort(): array
 	{
 		$server = ['host' => '127.0.0.1', 'port' => '%server'] + self::LOGIN;
+		$sentinel = ['replication' => 'sentinel', 'service' => 'm', 'parameters' => ['scheme' => 'tls'] + self::LOGIN];
 		$seeds = [$server, ['scheme' => 'tls'] + $server];
 		return [
 			'context' => [['default' => ['context' => ['stream' => ['verify_peer_name' => false]]] + $server]],
@@ -179,9 +196,8 @@ final class ConnectionFormsTest extends ApplicationTestCase
 			'parameters for phpredis' => [['default' => $server, 'options' => ['parameters' => ['scheme' => 'tls']]]],
 			'options for Predis' => [['client' => 'predis', 'default' => $server, 'options' => ['scheme' => 'tls']]],
 			'the second node' => [['clusters' => ['default' => $seeds]]],
-			'the master behind Sentinel' => [['client' => 'predis', 'default' => ['tcp://127.0.0.1:%sentinel'], 'options' => [
-				'replication' => 'sentinel', 'service' => 'm', 'parameters' => ['scheme' => 'tls'] + self::LOGIN,
-			]]],
+			'the master behind Sentinel' =>
+				[['client' => 'predis', 'default' => ['tcp://127.0.0.1:%sentinel'], 'options' => $sentinel]],
 		];
 	}
 

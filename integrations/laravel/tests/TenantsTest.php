@@ -36,7 +36,8 @@ final class TenantsTest extends ApplicationTestCase
 				'live database' => static fn (int $tenant) => Redis::select($tenant),
 			],
 			'predis' => [
-				'live prefix' => static fn (int $tenant) => Redis::client()->getOptions()->prefix->setPrefix("$tenant:"),
+				'live prefix' => static fn (int $tenant) =>
+					Redis::client()->getOptions()->prefix->setPrefix("$tenant:"),
 			],
 		];
 		foreach ($only as $client => $switches) {

@@ -30,8 +30,8 @@ final class OctaneRequests implements Client
 	public function __construct(Application $app)
 	{
 		// Without "cache.store", the first request makes the default store, as it makes any other.
-		$warm = array_diff(config('octane.warm'), ['cache.store', 'session.store']);
-		config(['app.key' => str_repeat('k', 32), 'session.driver' => 'array', 'octane.warm' => $warm]);
+		$warm = array_diff(config('octane.warm'), ['cache.store', 'session', 'session.store']);
+		config(['app.key' => str_repeat('k', 32), 'octane.warm' => $warm]);
 		$app->make('router')->get('/octane', function (): void {
 			try {
 				$this->result = ($this->work)();
