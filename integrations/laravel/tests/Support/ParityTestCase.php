@@ -66,7 +66,14 @@ abstract class ParityTestCase extends QueueTestCase
 			$this->app->make('db')->disconnect();
 			$this->refreshApplication();
 			$this->assertSame($class, Cache::getStore()::class);
-			$outcomes[] = $scenario();
+			$app = $this->app;
+			$outcomes[] = class_exists(\Laravel\Octane\Worker::class)
+				? (new OctaneRequests($app))->afterAnotherTenant(function () use ($scenario) {
+					$this->app = app();
+					return $scenario();
+				})
+				: $scenario();
+			$this->app = $app;
 			$this->redis(3)->del("$this->id:said");
 		}
 		return $outcomes;
