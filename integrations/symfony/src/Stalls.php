@@ -140,7 +140,7 @@ final class Stalls
 		}
 		// phpredis and Predis, under the polyfill, use the same words for a closed connection. That fails at once.
 		return !$failure instanceof ServerException && $elapsed >= 0.5 && preg_match(
-			'/no answer|no connection|not answer|sent twice|timed out|read error|while reading/i',
+			'/no answer|no connection|not answer|sent twice|timed out|read error|socket error|while reading/i',
 			$failure->getMessage(),
 		) === 1;
 	}

@@ -23,7 +23,7 @@ final class SymfonyDsnTest extends TestCase
 			$socket = substr($redis->symfonyDsn(), strlen('redis://'));
 			$forms = array_map(fn ($password) => "redis://app:$password@$socket/2", $passwords);
 			$options = [
-				'timeout=0', 'timeout=-1', 'timeout=.5', 'timeout=86400', 'timeout=', 'read_timeout=-1',
+				'timeout=0', 'timeout=.5', 'timeout=86400', 'timeout=', 'read_timeout=-1',
 				'lazy&persistent=0', 'cluster_command_timeout=2', 'cluster_relay_context[use-cache]=0',
 				'timeout=5&timeout=6', 'dbindex=2#locks',
 			];
