@@ -27,7 +27,7 @@ final class Details
 		}
 		// Shared hosts often disable this function.
 		$host = function_exists('gethostname') ? gethostname() : '';
-		return ['~' . getmypid() . " $host\n" . self::cut($label)];
+		return ['~' . Host::processId() . " $host\n" . self::cut($label)];
 	}
 
 	/**
