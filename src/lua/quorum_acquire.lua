@@ -1,10 +1,12 @@
 -- quorum_acquire: one node's grant.
 --
--- KEYS  lock, fence, node
+-- KEYS  lock, fence, node; attach, if others may use the same token
 -- ARGV  1 token   2 lease in ms   3 retention of the fence in ms   4 proposed fence   5 run_id of this server
+--       6 with the attach key: the ID of this attempt, for quorum_undo
 -- Answers
 --       {1, fence}: granted
---       {0, milliseconds}: held, with what is left of the lease; -1: the lock has no time to live
+--       {0, milliseconds, holder, grant}: held, with what is left of the lease; -1: the lock has no time to live.
+--         holder is a digest of the token, the same on all nodes. grant changes with each grant on this node
 --       {2, milliseconds}: this node sits out, for that long
 --include lib/version.lua
 --include lib/details_argument.lua
@@ -22,14 +24,17 @@ if not ready then
 	return {2, left}
 end
 local set = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])
-if not set then
-	return {0, redis.call('PTTL', KEYS[1])}
+-- With full memory Redis refuses even a SET that would change nothing. A held lock is still contention.
+if not set or (set.err and string.find(set.err, 'OOM ') and redis.call('EXISTS', KEYS[1]) == 1) then
+	local function digest(key)
+		local text = redis.pcall('GET', key)
+		-- A minimum hold continues its holder's lock.
+		text = type(text) == 'string' and string.gsub(text, '^minhold:', '') or ''
+		return tonumber(string.sub(redis.sha1hex(text), 1, 12), 16)
+	end
+	return {0, redis.call('PTTL', KEYS[1]), digest(KEYS[1]), digest(KEYS[2])}
 end
 if set.err then
-	-- With full memory Redis refuses even a SET that would change nothing. A held lock is still contention.
-	if string.find(set.err, 'OOM ') and redis.call('EXISTS', KEYS[1]) == 1 then
-		return {0, redis.call('PTTL', KEYS[1])}
-	end
 	return set
 end
 local fence
@@ -37,6 +42,9 @@ fence, problem = grant_fence(KEYS[2], ARGV[3], ARGV[4], time)
 if not fence then
 	take_back(KEYS[1], ARGV[1])
 	return problem
+end
+if KEYS[4] then
+	redis.pcall('SET', KEYS[4], ARGV[6] .. ' ' .. fence, 'PX', ARGV[2])
 end
 if details then
 	--include lib/details.lua

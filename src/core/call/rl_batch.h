@@ -6,6 +6,7 @@
 #define RL_BATCH_H
 
 #include "rl_pipeline.h"
+#include "rl_tally.h"
 
 typedef struct rl_batch rl_batch;
 
@@ -43,5 +44,33 @@ void rl_batch_cancel(rl_batch *batch);
 
 /* Touches no connection. NULL is allowed. */
 void rl_batch_free(rl_batch *batch);
+
+/* The functions below are for a caller that decides by itself when a quorum has said enough. */
+
+enum {
+	/* How long a new connection may take to a node that the majority does not need, but that should know of the lock. */
+	RL_BATCH_REACH_US = 250 * 1000
+};
+
+/* The pipeline of each node. */
+rl_pipeline *rl_batch_nodes(rl_batch *batch);
+
+/* Like rl_batch_step(), but it decides nothing and keeps the connections. True: no pipeline is at work. */
+bool rl_batch_advance(rl_batch *batch);
+
+/* Blocks until a pipeline can go on, and until that moment at most. Code of the application may run meanwhile. */
+void rl_batch_wait(rl_batch *batch, int64_t until);
+
+/* Counts the votes so far on the request with that index. */
+void rl_batch_tally(const rl_batch *batch, int index, rl_tally *tally);
+
+/*
+ * Waits for the connections to these nodes that are still being set up, until they are patience_us old, and writes the
+ * requests on them. It reads no vote.
+ */
+void rl_batch_reach(rl_batch *batch, rl_node_set nodes, int64_t patience_us);
+
+/* The nodes that have failed lately, and have not answered since. resting: only those that should be left alone for now. */
+rl_node_set rl_batch_suspects(const rl_call *call, bool resting);
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * Requests to one server in one write, with one WAIT behind them: the non-blocking counterpart of rl_call_exchange().
- * Redirections and failures update the client's map.
+ * Redirections and failures update the client's map, or what it knows of a quorum's node.
  */
 #ifndef RL_PIPELINE_H
 #define RL_PIPELINE_H
@@ -26,12 +26,15 @@ typedef enum rl_pipeline_state {
 	RL_PIPELINE_CONNECTING,
 	RL_PIPELINE_READING,
 	RL_PIPELINE_CONFIRMING, /* waits for the sentinels to confirm the master */
+	RL_PIPELINE_HOLDING,    /* on a quorum: it is over, but keeps its connection for a further command or an undo */
 	RL_PIPELINE_DONE
 } rl_pipeline_state;
 
 typedef struct rl_pipeline {
 	/* The caller sets these, and zeroes the rest. */
-	rl_call *call; /* may be shared with other pipelines; gets the last error */
+	rl_call *call;   /* may be shared with other pipelines; gets the last error, except on a quorum */
+	rl_node *node;   /* of a quorum, which gets the error instead; otherwise NULL */
+	rl_error *error; /* optional: gets the error instead of both */
 	const rl_request_kind *kind;
 	rl_endpoint *server; /* NULL: the client's only master */
 	rl_request *requests;
@@ -50,6 +53,8 @@ typedef struct rl_pipeline {
 	bool unreplicated;    /* WAIT has not confirmed the writes */
 	bool misplaced;       /* the server is not the master, so its replies mean nothing */
 	bool unavailable;     /* an error reply concerned the whole server */
+	bool identifying;     /* the next reply is that to INFO */
+	bool repeated;        /* the releases also went to a connection that hangs, so "not ours" means nothing */
 	bool sentinels_asked;
 	bool discovering;
 	int64_t discover_at;
@@ -61,6 +66,25 @@ typedef struct rl_pipeline {
 bool rl_pipeline_step(rl_pipeline *pipeline);
 
 void rl_pipeline_watch(const rl_pipeline *pipeline, rl_watchlist *watchlist);
+
+static inline bool rl_pipeline_is_working(const rl_pipeline *pipeline)
+{
+	return pipeline->state < RL_PIPELINE_HOLDING;
+}
+
+static inline rl_error *rl_pipeline_error(const rl_pipeline *pipeline)
+{
+	if (pipeline->error != NULL) {
+		return pipeline->error;
+	}
+	return pipeline->node != NULL ? &pipeline->node->error : pipeline->call->error;
+}
+
+/* On a quorum: builds the requests anew and sends them on the same connection. The node has answered the last ones. */
+void rl_pipeline_resend(rl_pipeline *pipeline);
+
+/* Stops waiting for a server that is still silent, and counts that as its failure. */
+void rl_pipeline_expire(rl_pipeline *pipeline);
 
 /* Ends it without blaming the server. */
 void rl_pipeline_cancel(rl_pipeline *pipeline);

@@ -3,12 +3,14 @@
 
 #include "../base/rl_clock.h"
 #include "../lock/rl_commands.h"
+#include "../lock/rl_copies.h"
 #include "rl_quorum_round.h"
 
 #include <string.h>
 
 /* One question. */
 typedef struct question {
+	const rl_client *client;
 	rl_script_id script;
 	const rl_keys *keys;
 	rl_slice token;
@@ -19,35 +21,27 @@ typedef struct question {
 	bool refuse_yes;                   /* a node that says yes is what is wrong */
 	bool all;                          /* every node must answer */
 	rl_inspection *inspections;        /* of inspect, one per node */
+	int told;                          /* of abandon: the nodes that got the release on an idle connection */
 } question;
 
-bool rl_quorum_node_key(const rl_client *client, rl_buffer *key)
-{
-	static const char end[] = "}:redislock:node";
-
-	return rl_buffer_append(key, "{", 1) && rl_buffer_append(key, client->prefix.data, client->prefix.length)
-		&& rl_buffer_append(key, end, sizeof(end) - 1);
-}
-
 /* By the holder. Nodes outside of its majority may store a smaller fence. */
-static void build_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence)
+static void build_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence, int node)
 {
-	rl_command_release_on_node(command, keys, token, fence, 0);
+	rl_command_release_on_node(command, keys, token, rl_keys_fence_on(keys, node, fence), 0);
 	/* A quorum has no waiters to wake. Without their keys, more releases fit into the buffer of a node that hangs. */
 	if (command->key_count > 2) {
 		command->key_count = 2;
 	}
 }
 
-static void build(rl_round *round, int i, rl_question which, rl_command *command)
+static void build(const rl_call *call, const rl_request *vote, rl_command *command)
 {
-	const question *question = round->operation;
-	char *run_id = rl_connection_run_id(round->votes[i].connection);
+	const question *question = vote->subject;
 
-	(void) which;
+	(void) call;
 	switch (question->script) {
 		case RL_SCRIPT_RELEASE:
-			build_release(command, question->keys, question->token, question->fence);
+			build_release(command, question->keys, question->token, question->fence, vote->node);
 			return;
 		case RL_SCRIPT_RENEW:
 			rl_command_renew(command, question->keys, question->token, question->lease_ms);
@@ -62,7 +56,7 @@ static void build(rl_round *round, int i, rl_question which, rl_command *command
 			rl_command_init_script(command, question->script);
 	}
 	rl_command_add_key(command, question->node_key);
-	rl_command_add(command, rl_slice_text(run_id));
+	rl_command_add(command, rl_slice_text(vote->run_id));
 	if (question->mode != NULL) {
 		rl_command_add(command, rl_slice_text(question->mode));
 	} else if (question->keys->has_details) {
@@ -70,106 +64,125 @@ static void build(rl_round *round, int i, rl_question which, rl_command *command
 	}
 }
 
-static void read_inspection(rl_round *round, int i, const rl_reply *reply)
+static rl_request_outcome read_inspection(rl_request *vote, const rl_reply *reply, rl_error *error)
 {
-	question *question = round->operation;
-	rl_inspection *inspection = &question->inspections[i];
+	const question *question = vote->subject;
+	const rl_node *node = &question->client->nodes[vote->node];
+	rl_inspection *inspection = &question->inspections[vote->node];
 	int64_t sits_out;
 
 	if (!rl_inspection_read(inspection, reply) || !rl_reply_number(reply, 5, 0, INT64_MAX, &sits_out)) {
-		rl_round_reject(round, i, "unexpected answer to a script of redislock");
-		return;
+		return RL_REQUEST_UNKNOWN;
 	}
 	if (!rl_inspection_copy_texts(inspection, reply)) {
-		rl_round_reject(round, i, "out of memory");
-		return;
+		rl_error_set(error, RL_SYSTEM, "%s: out of memory", node->endpoint->display);
+		return RL_REQUEST_NOT_RUN;
 	}
-	round->votes[i].verdict = RL_VOTE_YES;
-	if (sits_out > 0) {
-		rl_round_sits_out(round, i, sits_out);
-	}
+	return sits_out > 0 ? rl_round_sits_out(node, sits_out, error) : RL_REQUEST_YES;
 }
 
-static void answer(rl_round *round, int i, const rl_reply *reply)
+static rl_request_outcome read_verdict(rl_request *vote, const rl_reply *reply, rl_error *error)
 {
-	const question *question = round->operation;
+	const question *question = vote->subject;
 	int64_t verdict;
 
-	if (question->script == RL_SCRIPT_INSPECT) {
-		read_inspection(round, i, reply);
-		return;
+	if (!rl_verdict_read(reply, question->script, &verdict)) {
+		return RL_REQUEST_UNKNOWN;
 	}
-	if (!rl_verdict_read(reply, question->script, &verdict)
-			|| (question->script == RL_SCRIPT_RENEW && verdict == 1
-				&& !rl_reply_number(reply, 1, 0, INT64_MAX / 2000, &round->votes[i].left_ms))) {
-		rl_round_reject(round, i, "unexpected answer to a script of redislock");
-		return;
-	}
-	if (verdict == 0 && round->votes[i].twice) {
-		rl_error_set(&round->nodes[i].error, RL_UNCERTAIN, "%s: release was sent twice, because its first answer was lost; "
-			"nobody knows whether the first one released the lock", round->nodes[i].endpoint->display);
-		round->votes[i].verdict = RL_VOTE_NONE;
-		return;
-	}
-	round->votes[i].verdict = verdict == 1 ? RL_VOTE_YES : RL_VOTE_NO;
 	if (question->refuse_yes && verdict == 1) {
-		rl_error_set(&round->nodes[i].error, RL_SERVER, "%s: is in service already", round->nodes[i].endpoint->display);
-		memcpy(round->nodes[i].error.code, "INSERVICE", sizeof("INSERVICE"));
+		rl_error_set(error, RL_SERVER, "%s: is in service already", question->client->nodes[vote->node].endpoint->display);
+		memcpy(error->code, "INSERVICE", sizeof("INSERVICE"));
 	}
+	return verdict == 1 ? RL_REQUEST_YES : RL_REQUEST_NO;
 }
 
-static bool decided(rl_round *round)
-{
-	const question *question = round->operation;
-	int yes = rl_round_votes(round, RL_VOTE_YES);
-	int no = rl_round_votes(round, RL_VOTE_NO);
-	int pending = rl_round_votes(round, RL_VOTE_PENDING);
+static const rl_request_kind renewal = {.build = build, .read = rl_renewal_read, .compares_token = true};
+static const rl_request_kind releasing = {.build = build, .read_vote = read_verdict, .releases = true};
+static const rl_request_kind forcing = {.build = build, .read_vote = read_verdict};
+static const rl_request_kind inspecting = {.build = build, .read_vote = read_inspection, .identifies = true};
+static const rl_request_kind initializing = {.build = build, .read_vote = read_verdict, .identifies = true};
 
-	if (pending == 0) {
-		return true;
+static rl_round_state judge_by_all(rl_round *round)
+{
+	return round->tally.pending == 0 ? RL_ROUND_DECIDED : RL_ROUND_OPEN;
+}
+
+static rl_round_state judge_by_majority(rl_round *round)
+{
+	const rl_tally *tally = &round->tally;
+	const rl_request_outcome outcome = rl_tally_outcome(tally);
+
+	if (outcome == RL_REQUEST_YES || outcome == RL_REQUEST_NO) {
+		return RL_ROUND_DECIDED;
 	}
-	if (question->all) {
-		return false;
+	return rl_tally_can_become(tally, RL_REQUEST_YES) || rl_tally_can_become(tally, RL_REQUEST_NO) ? RL_ROUND_OPEN
+		: RL_ROUND_SHORT;
+}
+
+/* The nodes that may have the lock from the holder's acquire or from a renewal. 0: not known. */
+static rl_node_set holding_nodes(const rl_call *call, const rl_keys *keys)
+{
+	rl_node_set nodes = keys->asked_nodes;
+
+	for (int i = 0; nodes != 0 && keys->copies != NULL && i < call->client->node_count; i++) {
+		nodes |= atomic_load(&keys->copies->stored[i]) != 0 ? rl_node_bit(i) : 0;
 	}
-	/*
-	 * Yes by a majority; no, because not even those that did not answer could make one; or neither can come any more.
-	 */
-	return yes >= round->majority || no > round->count - round->majority
-		|| (yes + pending < round->majority && no + pending <= round->count - round->majority);
+	return nodes;
+}
+
+/* A node that may have the lock gets its release and its renewal, even if it has failed since. */
+static rl_node_set skips_of(const rl_call *call, const rl_keys *keys)
+{
+	const rl_node_set resting = rl_batch_suspects(call, true);
+
+	return resting == 0 ? 0 : resting & ~holding_nodes(call, keys);
+}
+
+/* A node that misses the release keeps the lock for the rest of the lease. */
+static rl_status spread_release(rl_round *round, const rl_keys *keys)
+{
+	rl_node_set nodes;
+
+	if (!rl_round_has_unasked(round)) {
+		return RL_OK;
+	}
+	nodes = holding_nodes(round->call, keys);
+	return rl_round_reach(round, nodes != 0 ? nodes : ~rl_batch_suspects(round->call, false), RL_BATCH_REACH_US);
+}
+
+static rl_status status_of(rl_round *round, const question *question)
+{
+	const rl_tally *tally = &round->tally;
+	const rl_request_outcome outcome = rl_tally_outcome(tally);
+
+	if (question->mode != NULL) {
+		return tally->yes == tally->nodes ? RL_OK : tally->no == tally->nodes ? RL_NO : rl_round_fail(round);
+	}
+	if (question->script == RL_SCRIPT_FORCE_RELEASE && tally->yes + tally->no >= tally->majority) {
+		return tally->yes > 0 ? RL_OK : RL_NO;
+	}
+	return outcome == RL_REQUEST_YES ? RL_OK : outcome == RL_REQUEST_NO ? RL_NO : rl_round_fail(round);
 }
 
 /* Asks. RL_OK, RL_NO, or RL_QUORUM; *left_ms is what a majority is left with. */
-static rl_status ask(rl_call *call, question *question, int64_t *left_ms)
+static rl_status ask(rl_call *call, const rl_request_kind *kind, question *question, int64_t *left_ms)
 {
-	int64_t until = call->started + call->client->timeout_us;
-	rl_status status;
 	rl_round round;
+	rl_status status = rl_round_begin(&round, call, kind, question, question->all ? 0 : skips_of(call, question->keys));
 
-	rl_round_init(&round, call);
-	round.identify = question->script == RL_SCRIPT_INSPECT || question->script == RL_SCRIPT_QUORUM_NODE;
-	round.ask_all = question->all;
-	round.undoes = question->script == RL_SCRIPT_RELEASE;
-	round.operation = question;
-	round.build = build;
-	round.answer = answer;
-	round.decided = decided;
-	round.until = until < call->end ? until : call->end;
-	status = rl_round_run(&round);
-	if (status == RL_OK) {
-		int yes = rl_round_votes(&round, RL_VOTE_YES);
-		int no = rl_round_votes(&round, RL_VOTE_NO);
-		int needed = question->mode != NULL ? round.count : round.majority;
-
-		*left_ms = rl_round_left(&round);
-		if (question->script == RL_SCRIPT_FORCE_RELEASE && yes + no >= needed) {
-			status = yes > 0 ? RL_OK : RL_NO;
-		} else {
-			bool cannot = question->mode != NULL ? no >= needed : no > round.count - round.majority;
-
-			status = yes >= needed ? RL_OK : cannot ? RL_NO : rl_round_fail(&round);
-		}
+	if (status != RL_OK) {
+		return status;
 	}
-	rl_round_end(&round, NULL);
+	question->client = call->client;
+	status = rl_round_run(&round, question->all ? judge_by_all : judge_by_majority);
+	if (status == RL_OK && kind->releases) {
+		status = spread_release(&round, question->keys);
+	}
+	if (status == RL_OK) {
+		*left_ms = rl_tally_reached(&round.tally);
+		status = status_of(&round, question);
+	}
+	rl_round_end(&round);
 	return status;
 }
 
@@ -177,7 +190,7 @@ static rl_status renew(rl_call *call, const rl_keys *keys, rl_slice token, int64
 {
 	question question = {.script = RL_SCRIPT_RENEW, .keys = keys, .token = token, .lease_ms = lease_ms};
 	int64_t left_ms = 0;
-	rl_status status = ask(call, &question, &left_ms);
+	rl_status status = ask(call, &renewal, &question, &left_ms);
 
 	*valid_until = rl_lease_end(call->started, left_ms);
 	return status;
@@ -187,7 +200,7 @@ static rl_status release(rl_call *call, const rl_keys *keys, rl_slice token, int
 {
 	question question = {.script = RL_SCRIPT_RELEASE, .keys = keys, .token = token, .fence = fence};
 	int64_t left_ms;
-	rl_status status = ask(call, &question, &left_ms);
+	rl_status status = ask(call, &releasing, &question, &left_ms);
 
 	if (result->maybe_run && status == RL_NO) {
 		result->undecided = true;
@@ -197,27 +210,56 @@ static rl_status release(rl_call *call, const rl_keys *keys, rl_slice token, int
 	return status;
 }
 
-/* A node without a connection is not told. The lease ends the lock there. */
+/* Waits for connections until a majority has been told. Many destructors must not all wait for a node that is down. */
+static rl_round_state judge_by_writes(rl_round *round)
+{
+	const question *question = round->request.subject;
+	const rl_tally *tally = &round->tally;
+	const rl_node_set suspects = rl_batch_suspects(round->call, false);
+	bool connecting = false;
+
+	for (int i = 0; i < tally->nodes; i++) {
+		connecting |= round->nodes[i].state == RL_PIPELINE_CONNECTING && (suspects & rl_node_bit(i)) == 0;
+	}
+	return connecting && question->told + tally->yes + tally->no + tally->unknown < tally->majority ? RL_ROUND_OPEN
+		: RL_ROUND_DECIDED;
+}
+
+/* Waits for no answer. It waits for connections, because those of a long job have been closed as idle. */
 static bool abandon(rl_call *call, const rl_keys *keys, rl_slice token, int64_t fence, bool connects)
 {
-	const int count = call->client->node_count;
+	const rl_client *client = call->client;
+	question question = {.client = client, .script = RL_SCRIPT_RELEASE, .keys = keys, .token = token, .fence = fence};
+	rl_node_set skips = skips_of(call, keys);
 	rl_command command;
-	int ready = 0;
+	rl_tally ready;
+	rl_round round;
 
-	build_release(&command, keys, token, fence);
+	build_release(&command, keys, token, fence, 0);
 	/* A node outside of the holder's majority is right to say "not ours". */
 	call->lease_until = 0;
-	for (int i = 0; !connects && i < count; i++) {
-		ready += rl_call_can_write(call, call->client->nodes[i].endpoint, &command);
+	rl_tally_init(&ready, client->node_count);
+	for (int i = 0; !connects && i < client->node_count; i++) {
+		rl_tally_add(&ready, rl_call_can_write(call, client->nodes[i].endpoint, &command) ? RL_REQUEST_YES : RL_REQUEST_NO, 0);
 	}
-	if (!connects && ready <= count / 2) {
+	if (!connects && rl_tally_outcome(&ready) != RL_REQUEST_YES) {
 		/* Nothing is written: the caller will ask all nodes, and a node that was told before would say "not ours". */
 		return false;
 	}
-	for (int i = 0; i < count; i++) {
-		rl_call_write_if_ready(call, call->client->nodes[i].endpoint, &command, connects);
+	for (int i = 0; i < client->node_count; i++) {
+		build_release(&command, keys, token, fence, i);
+		if (rl_call_write_if_ready(call, client->nodes[i].endpoint, &command, true)) {
+			skips |= rl_node_bit(i);
+			question.told++;
+		}
 	}
-	/* The end of a lock does not wait for nodes. */
+	if (question.told < client->node_count && rl_round_begin(&round, call, &releasing, &question, skips) == RL_OK) {
+		round.skipped = 0;
+		if (rl_round_run(&round, judge_by_writes) == RL_OK) {
+			spread_release(&round, keys);
+		}
+		rl_round_end(&round);
+	}
 	return true;
 }
 
@@ -226,104 +268,80 @@ static rl_status force_release(rl_call *call, const rl_keys *keys)
 	question question = {.script = RL_SCRIPT_FORCE_RELEASE, .keys = keys, .all = true};
 	int64_t left_ms;
 
-	return ask(call, &question, &left_ms);
+	return ask(call, &forcing, &question, &left_ms);
 }
 
-/* Which of the holders that the nodes named a majority named; -1: none. */
-static int find_holder(const question *question, const rl_round *round)
+static bool is_same_holder(const rl_inspection *one, const rl_inspection *other)
 {
-	for (int i = 0; i < round->count; i++) {
-		const rl_inspection *holder = &question->inspections[i];
-		int same = 0;
+	return one->held && other->held && rl_slice_equal(rl_slice_make(one->token.data, one->token.length),
+		rl_slice_make(other->token.data, other->token.length));
+}
 
-		for (int j = 0; j < round->count; j++) {
-			const rl_inspection *other = &question->inspections[j];
+/* Counts the nodes that name this holder, each with its lease. Returns the one with the largest fence, or NULL. */
+static rl_inspection *count_holder(const rl_round *round, const rl_inspection *holder, rl_tally *tally)
+{
+	const question *question = round->request.subject;
+	rl_inspection *newest = NULL;
 
-			same += holder->held && other->held && round->votes[j].verdict == RL_VOTE_YES
-				&& rl_slice_equal(rl_slice_make(holder->token.data, holder->token.length),
-					rl_slice_make(other->token.data, other->token.length));
-		}
-		if (same >= round->majority) {
-			return i;
+	rl_tally_init(tally, round->tally.nodes);
+	for (int i = 0; i < tally->nodes; i++) {
+		rl_inspection *each = &question->inspections[i];
+
+		if (rl_round_vote(round, i)->outcome == RL_REQUEST_YES && is_same_holder(each, holder)) {
+			/* No time to live is the longest. */
+			rl_tally_add(tally, RL_REQUEST_YES, each->remaining_ms < 0 ? INT64_MAX : each->remaining_ms);
+			/* A node that missed a takeover has the same token, with the earlier holder's fence and details. */
+			newest = newest == NULL || each->fence > newest->fence ? each : newest;
 		}
 	}
-	return -1;
+	return newest;
 }
 
 /* What a majority says. */
-static void summarize(question *question, rl_round *round, rl_inspection *inspection)
+static void summarize(const question *question, const rl_round *round, rl_inspection *inspection)
 {
-	int holder = find_holder(question, round);
-	rl_inspection *newest = NULL;
+	for (int i = 0; i < round->tally.nodes; i++) {
+		const rl_inspection *each = &question->inspections[i];
+		rl_inspection *newest;
+		rl_tally tally;
 
-	for (int i = 0; i < round->count; i++) {
-		rl_inspection *each = &question->inspections[i];
-		bool same = holder >= 0 && each->held
-			&& rl_slice_equal(rl_slice_make(each->token.data, each->token.length),
-				rl_slice_make(question->inspections[holder].token.data, question->inspections[holder].token.length));
-
-		if (each->fence > inspection->fence && round->votes[i].verdict == RL_VOTE_YES) {
+		if (each->fence > inspection->fence && rl_round_vote(round, i)->outcome == RL_REQUEST_YES) {
 			inspection->fence = each->fence;
 		}
-		if (round->votes[i].verdict == RL_VOTE_YES && !same) {
-			round->votes[i].verdict = RL_VOTE_NO;
+		newest = inspection->held ? NULL : count_holder(round, each, &tally);
+		if (newest != NULL && rl_tally_outcome(&tally) == RL_REQUEST_YES) {
+			inspection->held = true;
+			inspection->remaining_ms = rl_tally_reached(&tally) == INT64_MAX ? -1 : rl_tally_reached(&tally);
+			inspection->token = newest->token;
+			inspection->details = newest->details;
+			newest->token = newest->details = (rl_buffer) {0};
 		}
-		/* A node that missed a takeover has the same token, with the earlier holder's fence and details. */
-		if (round->votes[i].verdict == RL_VOTE_YES && (newest == NULL || each->fence > newest->fence)) {
-			newest = each;
-		}
-		/* No time to live is the longest. */
-		round->votes[i].left_ms = each->remaining_ms < 0 ? INT64_MAX : each->remaining_ms;
 	}
-	if (newest != NULL) {
-		inspection->details = newest->details;
-		newest->details = (rl_buffer) {0};
-	}
-	if (holder >= 0) {
-		int64_t left_ms = rl_round_left(round);
-
-		inspection->held = true;
-		inspection->remaining_ms = left_ms == INT64_MAX ? -1 : left_ms;
-		inspection->token = question->inspections[holder].token;
-		question->inspections[holder].token = (rl_buffer) {0};
-	}
-}
-
-static bool all_answered(rl_round *round)
-{
-	return rl_round_votes(round, RL_VOTE_PENDING) == 0;
 }
 
 static rl_status inspect(rl_call *call, const rl_keys *keys, rl_inspection *inspection)
 {
 	rl_inspection inspections[RL_QUORUM_MAX_NODES] = {0};
-	question question = {.script = RL_SCRIPT_INSPECT, .keys = keys, .inspections = inspections};
+	question question = {.client = call->client, .script = RL_SCRIPT_INSPECT, .keys = keys, .inspections = inspections};
 	rl_buffer node_key = {0};
 	rl_status status;
 	rl_round round;
 
-	if (!rl_quorum_node_key(call->client, &node_key)) {
+	if (!rl_keys_node(call->client->prefix, &node_key) || rl_round_begin(&round, call, &inspecting, &question, 0) != RL_OK) {
+		rl_buffer_free(&node_key);
 		return rl_error_set(call->error, RL_SYSTEM, "out of memory");
 	}
 	question.node_key = rl_slice_make(node_key.data, node_key.length);
-	rl_round_init(&round, call);
-	round.identify = true;
-	round.ask_all = true;
-	round.operation = &question;
-	round.build = build;
-	round.answer = answer;
 	/* Who asks wants to know of every node that can be asked. */
-	round.decided = all_answered;
-	round.until = call->started + call->client->timeout_us;
-	status = rl_round_run(&round);
-	if (status == RL_OK && rl_round_votes(&round, RL_VOTE_YES) < round.majority) {
-		status = rl_round_fail(&round);
+	status = rl_round_run(&round, judge_by_all);
+	if (status == RL_OK) {
+		status = status_of(&round, &question);
 	}
 	if (status == RL_OK) {
 		summarize(&question, &round, inspection);
 	}
-	rl_round_end(&round, NULL);
-	for (int i = 0; i < round.count; i++) {
+	rl_round_end(&round);
+	for (int i = 0; i < call->client->node_count; i++) {
 		rl_buffer_free(&inspections[i].token);
 		rl_buffer_free(&inspections[i].holders);
 		rl_buffer_free(&inspections[i].details);
@@ -341,17 +359,17 @@ rl_status rl_quorum_initialize(const rl_client *client, rl_error *error)
 	rl_call call;
 
 	rl_call_begin(&call, client, rl_runtime_now(client->runtime), 0, rl_slice_text(""), error);
-	if (!rl_quorum_node_key(client, &node_key)) {
+	if (!rl_keys_node(client->prefix, &node_key)) {
 		return rl_error_set(error, RL_SYSTEM, "out of memory");
 	}
 	question.node_key = rl_slice_make(node_key.data, node_key.length);
-	status = ask(&call, &question, &left_ms);
+	status = ask(&call, &initializing, &question, &left_ms);
 	if (status == RL_NO) {
 		/* None of them is in service. */
 		question.mode = "serve";
 		question.refuse_yes = false;
 		rl_call_begin(&call, client, rl_runtime_now(client->runtime), 0, rl_slice_text(""), error);
-		status = ask(&call, &question, &left_ms);
+		status = ask(&call, &initializing, &question, &left_ms);
 	} else if (status == RL_OK) {
 		status = rl_error_set(error, RL_QUORUM, "the nodes are in service already: initializeQuorum() is for a new quorum");
 	} else if (status == RL_QUORUM) {

@@ -1,7 +1,8 @@
 /*
  * Locks on a quorum of independent nodes (Redlock, https://redis.io/docs/latest/develop/clients/patterns/distributed-
- * locks/), with fences: quorum_acquire.c takes and attaches them, quorum.c does everything else, and quorum_round.c
- * asks the nodes. RL_QUORUM: fewer than a majority answered, or they did not agree.
+ * locks/), with fences: quorum_acquire.c takes and attaches them, quorum_retry.c tries again, quorum.c does
+ * everything else, and quorum_round.c asks the nodes. RL_QUORUM: fewer than a majority answered, or they did not
+ * agree.
  */
 #ifndef RL_QUORUM_H
 #define RL_QUORUM_H
@@ -14,9 +15,7 @@ enum {
 	 * lib/node_ready.lua. Both are parts of the protocol: with a setting, one client could end a sit-out while a
 	 * lease of another one is running.
 	 */
-	RL_QUORUM_MAX_LEASE_MS = 120 * 1000,
-	/* The shortest retention of a fence on a quorum. */
-	RL_QUORUM_MIN_RETENTION_MS = 600 * 1000
+	RL_QUORUM_MAX_LEASE_MS = 120 * 1000
 };
 
 /* See rl_topology. */
@@ -28,8 +27,5 @@ rl_status rl_quorum_attach(rl_lock *lock, rl_call *call, rl_slice token);
  * answer, or is in service already; no node was changed, unless it failed between the two rounds.
  */
 rl_status rl_quorum_initialize(const rl_client *client, rl_error *error);
-
-/* The key that remembers which server has been here, to be freed with rl_buffer_free(). False: no memory. */
-bool rl_quorum_node_key(const rl_client *client, rl_buffer *key);
 
 #endif

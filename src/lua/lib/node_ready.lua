@@ -5,8 +5,11 @@
 -- this time, because none can know the leases that the node forgot: see "A node that forgot" in
 -- docs/internals/quorum-proof.md.
 -- A node that was restarted has another run_id than before. Answers true; or false and how long the node still sits out,
--- in ms.
+-- in ms. run_id is empty in the first command on a connection, which saves the client a round trip.
 local function node_ready(node_key, run_id, time)
+	if run_id == '' then
+		run_id = assert(string.match(redis.call('INFO', 'server'), 'run_id:(%x+)'), 'INFO server names no run_id')
+	end
 	local sit_out = 180000
 	local now = math.floor(time / 1000)
 	local known, stored = string.match(redis.call('GET', node_key) or '', '^(%x+) (%d+)$')

@@ -100,7 +100,8 @@ $worker = new Worker(<<<'PHP'
 	hear();
 	PHP, $quorum->dsns());
 same('end', $worker->hear(), 'another process');
-same(array_fill(0, 5, ['info' => 1]), $quorum->calls(['info']), 'asks each server once who it is');
+// The client asks, and so does its first script, which is sent before the answer is there.
+same(array_fill(0, 5, ['info' => 2]), $quorum->calls(['info']), 'asks each server who it is at first contact only');
 $worker->tell('end');
 $worker->end();
 done();

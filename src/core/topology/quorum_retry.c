@@ -1,0 +1,145 @@
+/* When an acquire on a quorum tries again: after a split vote, and while it waits for a holder or for nodes. */
+#include "rl_quorum.h"
+
+#include "../base/rl_clock.h"
+#include "../call/rl_batch.h"
+#include "rl_quorum_attempt.h"
+
+enum {
+	/* Shorter pauses would all be the same, because poll() counts in milliseconds. */
+	LEAST_ROUND_TRIP_US = RL_US_PER_MS,
+	MOST_DOUBLINGS = 5
+};
+
+/* The split votes of one call. */
+typedef struct contest {
+	rl_ballot ballot;  /* of the last try */
+	rl_ballot earlier; /* of the try before it */
+	int splits;
+	rl_node_set avoided; /* failed in a split vote: the retries do not wait for them again */
+	rl_node_set asked;   /* since the wait has ended */
+	bool asks_all;       /* the next try */
+} contest;
+
+static int64_t now(const rl_call *call)
+{
+	return rl_runtime_now(call->runtime);
+}
+
+/*
+ * Whether grants that have outlasted a pause leave no majority among the nodes that answer. A rival would have undone
+ * them. So they are a holder's, whose other nodes are down, or they stay until their lease ends.
+ */
+static bool is_blocked(const rl_call *call, const contest *contest)
+{
+	const rl_ballot *ballot = &contest->ballot;
+	rl_tally tally;
+
+	rl_tally_init(&tally, call->client->node_count);
+	for (int i = 0; i < tally.nodes; i++) {
+		if (((ballot->skipped | ballot->failed) & rl_node_bit(i)) != 0
+			|| (ballot->grants[i] != 0 && ballot->grants[i] == contest->earlier.grants[i])) {
+			rl_tally_add(&tally, RL_REQUEST_NO, 0);
+		}
+	}
+	return rl_tally_outcome(&tally) == RL_REQUEST_NO;
+}
+
+static int64_t round_trip(const contest *contest)
+{
+	return contest->ballot.round_trip_us < LEAST_ROUND_TRIP_US ? LEAST_ROUND_TRIP_US : contest->ballot.round_trip_us;
+}
+
+/* A random time from least_us to twice as much. */
+static int64_t jitter(const rl_call *call, int64_t least_us)
+{
+	uint32_t dice = 0;
+
+	call->runtime->random(call->runtime->context, &dice, sizeof(dice));
+	return least_us + (int64_t) ((double) least_us * dice / UINT32_MAX);
+}
+
+/*
+ * The rivals of a split vote agree on who had the first node. That one retries as soon as their undos have arrived. The
+ * others pause for two round trips or more, doubled with each split, so that many waiters thin out.
+ */
+static int64_t split_pause(const rl_call *call, contest *contest, int64_t most_us)
+{
+	const int doublings = contest->splits < MOST_DOUBLINGS ? contest->splits : MOST_DOUBLINGS;
+	const int64_t least_us = contest->ballot.leads ? round_trip(contest) / 2 : 2 * round_trip(contest) << doublings;
+
+	contest->splits++;
+	return jitter(call, rl_clock_earlier(least_us, most_us / 2));
+}
+
+/* The moment of the next try within the wait. The last one is at its end. 0: there is none. */
+static int64_t next_in_wait(rl_call *call, contest *contest, rl_status status)
+{
+	int64_t until = call->wait_until, next;
+
+	if (status == RL_QUORUM) {
+		until = rl_clock_earlier(until, call->failing_since + call->client->retry_for_us);
+	}
+	if (now(call) >= until) {
+		return 0;
+	}
+	next = contest->ballot.split && !is_blocked(call, contest)
+		? now(call) + split_pause(call, contest, INT64_MAX)
+		: rl_call_backoff(call);
+	if (next >= until) {
+		contest->splits = 0;
+	}
+	return rl_clock_earlier(until, next);
+}
+
+/* A split vote is no contention: the lock may be free. So the call uses the rest of its time. 0: it gives up. */
+static int64_t next_after_wait(const rl_call *call, contest *contest)
+{
+	/* A try needs a round trip for its grants, and perhaps one for its fence. */
+	const int64_t spare_us = call->end - now(call) - 2 * round_trip(contest);
+
+	contest->avoided |= contest->ballot.failed;
+	contest->asked |= ~contest->ballot.skipped;
+	if (spare_us <= 0) {
+		return 0;
+	}
+	if (!is_blocked(call, contest)) {
+		return now(call) + split_pause(call, contest, spare_us / 2);
+	}
+	/* A node that failed before this call may be back, and would make a majority. */
+	contest->asks_all = (contest->ballot.skipped & ~contest->asked) != 0;
+	return contest->asks_all ? now(call) : 0;
+}
+
+rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen)
+{
+	contest contest = {0};
+	bool overtime = false;
+
+	for (;;) {
+		const rl_node_set skips = contest.avoided | (contest.asks_all ? 0 : rl_batch_suspects(call, true));
+		rl_status status = rl_quorum_try(lock, call, chosen, skips, &contest.earlier, &contest.ballot);
+		int64_t next;
+
+		if (status != RL_NO && status != RL_LOST && status != RL_QUORUM) {
+			return status;
+		}
+		if (overtime && status == RL_QUORUM && now(call) >= call->end) {
+			/* The nodes answered before. Only this try had too little time. */
+			return RL_NO;
+		}
+		contest.ballot.split = status == RL_NO && contest.ballot.split;
+		next = next_in_wait(call, &contest, status);
+		if (next == 0 && contest.ballot.split) {
+			overtime = true;
+			next = next_after_wait(call, &contest);
+		}
+		if (next == 0) {
+			return status;
+		}
+		contest.earlier = contest.ballot;
+		if (!rl_call_sleep(call, next)) {
+			return RL_INTERRUPTED;
+		}
+	}
+}
