@@ -134,6 +134,11 @@ final class Stalls
 			$silent = array_filter($failure->errors, static fn ($error): bool => self::isTimeout($error, $elapsed));
 			return $silent !== [] && 2 * count($silent) >= count($failure->errors);
 		}
+		// A cluster says this of a stalled and of a dead master. The kernel accepts a connection only for the first.
+		if (preg_match('/is on (\S+):(\d+), which did not answer/', $failure->getMessage(), $master) === 1) {
+			$address = str_contains($master[1], ':') ? "tcp://[$master[1]]:$master[2]" : "tcp://$master[1]:$master[2]";
+			return !function_exists('stream_socket_client') || @stream_socket_client($address, timeout: 1.0) !== false;
+		}
 		// A socket whose backlog is full.
 		if (str_contains($failure->getMessage(), 'Resource temporarily unavailable')) {
 			return true;
