@@ -40,6 +40,9 @@ final class Stalls
 	/** Under the polyfill, phpredis and Predis have the same words for a timeout and for a closed connection. */
 	private const READ_FAILED = '/read error|while reading/';
 
+	/** A cluster node names a master that has failed the client, whether that is stalled or dead. */
+	private const MASTER_FAILED = '/ is on (\S+):(\d+), which did not answer/';
+
 	private const TRANSIENT_CODES = ['BUSY', 'CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'READONLY', 'TRYAGAIN'];
 
 	/** @param bool $afterWork for a release that Laravel makes after a job, a task or a callback */
@@ -160,10 +163,20 @@ final class Stalls
 			$silent = array_filter($failure->errors, static fn ($error): bool => self::isStall($error, $took));
 			return 2 * count($silent) >= count($failure->errors);
 		}
+		if (preg_match(self::MASTER_FAILED, $failure->getMessage(), $master) === 1) {
+			return self::listens($master[1], $master[2]);
+		}
 		return !$failure instanceof ServerException && (
 			preg_match(self::TIMED_OUT, $failure->getMessage()) === 1
 			|| $took >= self::TIMEOUT / 2 && preg_match(self::READ_FAILED, $failure->getMessage()) === 1
 		);
+	}
+
+	/** The kernel accepts a connection for a stalled server. */
+	private static function listens(string $host, string $port): bool
+	{
+		$address = filter_var($host, FILTER_VALIDATE_IP, FILTER_FLAG_IPV6) ? "tcp://[$host]:$port" : "tcp://$host:$port";
+		return !function_exists('stream_socket_client') || @stream_socket_client($address, timeout: self::TIMEOUT);
 	}
 
 	private static function mayPass(FailureException $failure): bool

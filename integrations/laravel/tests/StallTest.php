@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\ScriptedJob;
 use App\Jobs\UniqueScriptedJob;
+use Cluster;
 use Illuminate\Console\Scheduling\Schedule;
 use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Support\Facades\Cache;
@@ -17,8 +18,10 @@ use RedisLock\FailureException;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
 use RedisServer;
+use Watched;
 
-require_once __DIR__ . '/../../../tests/php/include/server.inc';
+require_once __DIR__ . '/../../../tests/php/include/cluster.inc';
+require_once __DIR__ . '/../../../tests/php/include/sentinel.inc';
 
 /** A Redis that stalls for seconds costs those seconds, as with Laravel's own driver. */
 final class StallTest extends ApplicationTestCase
@@ -99,6 +102,32 @@ final class StallTest extends ApplicationTestCase
 	{
 		$this->server->kill();
 		$this->assertSame(1, $this->attemptsUntilFailure());
+	}
+
+	#[Group('stalls')]
+	public function testAHungMasterIsReplacedDuringTheCall(): void
+	{
+		$watched = new Watched(downAfter: 2000);
+		config(['cache.stores.redislock.servers' => $watched->dsn()]);
+		$this->assertTrue(Cache::lock('earlier', 100)->get());
+		$master = $watched->master();
+		$master->signal('STOP');
+		$this->assertSame('done', Cache::lock('a', 100)->get(fn () => 'done'));
+		$this->assertNotSame($master, $watched->master());
+	}
+
+	#[Group('stalls')]
+	public function testAClusterThatStallsAndThenDies(): void
+	{
+		$cluster = new Cluster();
+		config(['cache.stores.redislock.servers' => $cluster->dsn()]);
+		$pause = fn () => $cluster->connect($this->key('a'))->must('CLIENT', 'PAUSE', '4000', 'WRITE');
+		$pause();
+		$this->assertSame('OK', Cache::lock('a', 100)->get($pause));
+		$this->assertSame(0, $cluster->connect($this->key('a'))->must('EXISTS', $this->key('a')));
+		$cluster->owner($this->key('a'))->kill();
+		// The last try of a call may end as a timeout.
+		$this->assertLessThanOrEqual(3, $this->attemptsUntilFailure());
 	}
 
 	public function testATimeoutOfRedislockWins(): void
