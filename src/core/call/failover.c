@@ -202,14 +202,19 @@ bool rl_call_has_moved(const rl_call *call, int64_t until)
 
 bool rl_call_knows_other_master(const rl_call *call)
 {
-	return has_new_master(call, NULL);
+	return rl_masters_can_change(call->client->masters) && has_new_master(call, NULL);
 }
 
 static rl_connection *take_from_pool(const rl_call *call)
 {
 	rl_pool *pool = call->runtime->connections;
-	rl_connection *connection;
+	rl_connection *connection = call->send_moment != 0 && call->failed == NULL
+		? rl_pool_take_only(pool, call->server, call->send_moment)
+		: NULL;
 
+	if (connection != NULL) {
+		return connection;
+	}
 	if (call->in_passing && call->server->asks_login && call->failed != call->server) {
 		return rl_pool_take_any(pool, call->server);
 	}
@@ -234,7 +239,7 @@ static rl_waited wait_until_ready(rl_call *call, rl_connection *connection, int6
 	if (rl_connection_has_probe(connection) && !call->in_passing && client->timeout_us != patience) {
 		how = rl_call_wait_for_master(call, connection, NULL, moment,
 			rl_clock_earlier(moment + rl_clock_earlier(patience, client->timeout_us), until));
-		if (how != RL_WAITED_TIMEOUT || (rl_masters_can_change(client->masters) && has_new_master(call, NULL))) {
+		if (how != RL_WAITED_TIMEOUT || rl_call_knows_other_master(call)) {
 			return how;
 		}
 		patience = rl_connection_is_probing(connection) ? client->timeout_us : patience;
@@ -262,7 +267,8 @@ static rl_connection *connect_to_server(rl_call *call, rl_connection *connection
 	call->send_moment = 0;
 	how = wait_until_ready(call, connection, moment, until);
 	/* A refusal costs no time, and may concern only this client: its login, its TLS settings, its descriptors. */
-	unreachable = how == RL_WAITED_TIMEOUT ? !rl_connection_is_probing(connection)
+	unreachable = how == RL_WAITED_TIMEOUT
+		? !rl_connection_is_probing(connection)
 		: how == RL_WAITED_FAILED && rl_call_now(call) - moment - (call->end - end) >= PATIENCE_US;
 	if (how != RL_WAITED_READY) {
 		exchange->stalled = how == RL_WAITED_TIMEOUT && rl_connection_is_probing(connection);
