@@ -1,6 +1,6 @@
 <?php
 
-/* Many fibers of one process on one lock, under Revolt. */
+/* Many fibers of one process under Revolt: on one lock, and waiting for many names. */
 
 declare(strict_types=1);
 
@@ -39,6 +39,79 @@ function fiber_hand_overs(int $fibers, Closure $synchronized): float
 	return max(1, $count);
 }
 
+/** How often a timer of 10 ms runs in three seconds. */
+function timer_ticks(): int
+{
+	$ticks = 0;
+	$timer = EventLoop::repeat(0.01, static function () use (&$ticks): void {
+		$ticks++;
+	});
+	suspend_for(3.0);
+	EventLoop::cancel($timer);
+	return $ticks;
+}
+
+/**
+ * Lets a fiber wait for each name, and runs $meanwhile when all of them have made their first try.
+ *
+ * @return float the most seconds that a call took
+ */
+function wait_for_names(RedisLock\Client $client, int $names, float $wait, Closure $meanwhile): float
+{
+	$longest = 0.0;
+	for ($i = 0; $i < $names; $i++) {
+		EventLoop::queue(static function () use ($client, $i, $wait, &$longest): void {
+			$began = hrtime(true);
+			try {
+				$client->lock("name $i")->acquire($wait);
+			} catch (RedisLock\FailureException) {
+				// Expected while Redis hangs.
+			}
+			$longest = max($longest, (hrtime(true) - $began) / 1e9);
+		});
+	}
+	EventLoop::queue($meanwhile);
+	EventLoop::run();
+	return $longest;
+}
+
+function measure_waiting_names(RedisServer $server, RespConnection $redis): void
+{
+	$hold = static fn (int $names): mixed => $redis->must(
+		'EVAL',
+		"for i = 0, ARGV[2] - 1 do redis.call('SET', ARGV[1] .. i, 'somebody') end",
+		0,
+		'bench:name ',
+		$names,
+	);
+	$network = new Worker('require ' . var_export(__DIR__ . '/network.php', true) . ';', ["unix://$server->socket"]);
+	[$port] = $network->hear();
+	$network->tell(1_000_000);
+	$network->hear();
+	$far = new RedisLock\Client("redis://127.0.0.1:$port", 'bench:', connectTimeout: 30.0, timeout: 30.0);
+	$rows = [['waiting names, 2 ms from Redis', 'ticks that a 10 ms timer keeps']];
+	foreach ([600, 6000] as $names) {
+		$hold($names);
+		$alone = timer_ticks();
+		wait_for_names($far, $names, 600.0, static function () use ($redis, $names, $alone, &$rows): void {
+			suspend_for(1.0);
+			$rows[] = [number_format($names), sprintf('%.0f %%', 100 * timer_ticks() / $alone)];
+			$redis->must('FLUSHALL');
+		});
+	}
+	table($rows);
+
+	$near = new RedisLock\Client($server->dsn(), 'bench:', connectTimeout: 1.0, timeout: 1.0);
+	$rows = [['waiting names, Redis hangs', 'longest call, as a share of its wait plus two timeouts']];
+	foreach ([600, 6000] as $names) {
+		$hold($names);
+		$longest = wait_for_names($near, $names, 4.0, static fn () => $server->signal('STOP'));
+		$server->signal('CONT');
+		$rows[] = [number_format($names), sprintf('%.2f', $longest / (4.0 + 2 * 1.0))];
+	}
+	table($rows);
+}
+
 /** @param positive-int $rounds */
 function measure_fibers(int $rounds): void
 {
@@ -69,6 +142,7 @@ function measure_fibers(int $rounds): void
 		$medians = array_map(number_format(...), [percentile($ours), percentile($theirs)]);
 		$rows[] = [number_format($fibers) . ' fibers', ...$medians, ratio($ours, $theirs)];
 	}
-	RedisLock::setScheduler(null);
 	table($rows);
+	measure_waiting_names($server, $redis);
+	RedisLock::setScheduler(null);
 }

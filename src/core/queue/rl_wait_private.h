@@ -55,6 +55,9 @@ bool rl_waiter_end_polling(const rl_waiter *waiter);
 /* When to poke next, after the holder's lease was seen: about every second, and right after the lease's end. */
 void rl_waiter_schedule_poke(rl_waiter *waiter, int64_t left_ms);
 
+/* Acts on the answer to a poke that was sent in a batch. False: it failed, and a try of its own must say why. */
+bool rl_waiter_take_batched_poke(rl_waiter *waiter);
+
 /* Takes the second connection, and pokes as soon as it can. */
 void rl_waiter_begin_poke(rl_waiter *waiter);
 

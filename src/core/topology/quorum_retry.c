@@ -3,6 +3,7 @@
 
 #include "../base/rl_clock.h"
 #include "../call/rl_batch.h"
+#include "../queue/rl_poll.h"
 #include "rl_quorum_attempt.h"
 
 enum {
@@ -120,6 +121,7 @@ rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen
 		const rl_node_set skips = contest.avoided | (contest.asks_all ? 0 : rl_batch_suspects(call, true));
 		rl_status status = rl_quorum_try(lock, call, chosen, skips, &contest.earlier, &contest.ballot);
 		int64_t next;
+		bool polls;
 
 		if (status != RL_NO && status != RL_LOST && status != RL_QUORUM) {
 			return status;
@@ -138,7 +140,8 @@ rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen
 			return status;
 		}
 		contest.earlier = contest.ballot;
-		if (!rl_call_sleep(call, next)) {
+		polls = status == RL_NO && !contest.ballot.split && rl_poll_is_crowded(call);
+		if (!(polls ? rl_poll_sleep(call, &lock->keys, next) : rl_call_sleep(call, next))) {
 			return RL_INTERRUPTED;
 		}
 	}
