@@ -127,7 +127,6 @@ final class Stalls
 	/**
 	 * @return bool false: that token does not hold the lock. True also if an unanswered call may have released it
 	 * @throws FailureException
-	 * @throws ValueError if it cannot be a token
 	 */
 	public function release(MutexFactory $client, string $name, string $token): bool
 	{
@@ -150,7 +149,7 @@ final class Stalls
 			if (!$lock['held'] && !isset($lock['nodes'])) {
 				return;
 			}
-		} catch (ServerException | ValueError) {
+		} catch (ServerException | ValueError) { // @phpstan-ignore catch.neverThrown
 			// The key holds something that is no owner token.
 		}
 		$client->forceRelease($name);
@@ -175,7 +174,8 @@ final class Stalls
 	/** The kernel accepts a connection for a stalled server. */
 	private static function listens(string $host, string $port): bool
 	{
-		$address = filter_var($host, FILTER_VALIDATE_IP, FILTER_FLAG_IPV6) ? "tcp://[$host]:$port" : "tcp://$host:$port";
+		$host = filter_var($host, FILTER_VALIDATE_IP, FILTER_FLAG_IPV6) ? "[$host]" : $host;
+		$address = "tcp://$host:$port";
 		return !function_exists('stream_socket_client') || @stream_socket_client($address, timeout: self::TIMEOUT);
 	}
 
