@@ -6,6 +6,7 @@
 #define RL_RENEWER_H
 
 #include "../call/rl_batch.h"
+#include "rl_repairer.h"
 #include "rl_schedule.h"
 
 typedef struct rl_renewer {
@@ -13,8 +14,8 @@ typedef struct rl_renewer {
 	/* A copy with its own connections and map, because those of a client are not thread-safe. */
 	rl_client *client;
 	rl_runtime runtime;
-	rl_outages outages;
 	rl_schedule schedule;
+	rl_repairer repairer;
 	struct master_queue *queues;
 } rl_renewer;
 
@@ -23,6 +24,9 @@ rl_renewer *rl_renewer_new(const rl_client *client, const rl_runtime *runtime);
 
 /* Does what is possible now, and adds the connections that it waits for. Returns when its next timer is due. */
 int64_t rl_renewer_step(rl_renewer *renewer, rl_watchlist *watchlist);
+
+/* Whether it has nothing left to do. */
+bool rl_renewer_is_idle(const rl_renewer *renewer);
 
 /* Closes its connections without sending anything, so a forked child can call it too. */
 void rl_renewer_free(rl_renewer *renewer);

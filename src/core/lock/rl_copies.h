@@ -27,7 +27,7 @@ typedef struct rl_copies {
 
 	_Atomic int64_t not_before; /* the earliest start of the next repair; INT64_MAX while one runs */
 	_Atomic int64_t checked_at; /* refusals up to this moment are dealt with */
-	int64_t awaited_at;         /* the owner's: when it last waited for slow nodes */
+	int64_t next_await;         /* the owner's: when it may wait for slow nodes again */
 	/* Only the running repair uses these. */
 	int64_t repairs;
 	int64_t pause_us;

@@ -8,7 +8,7 @@
 #include "process.h"
 
 /* Decides whether somebody keeps leases in this schedule. */
-void keeping_begin(void);
+void keeping_begin(bool possible);
 
 /* The worker that does it; -1: nobody. */
 int keeping_actor(void);

@@ -43,6 +43,13 @@ store_text process_lock_key(void)
 	return (store_text) {"p:n", 3};
 }
 
+store_text process_fence_key(void)
+{
+	static const char key[] = "{p:n}:redislock:fence";
+
+	return (store_text) {key, sizeof(key) - 1};
+}
+
 store_text process_wake_key(void)
 {
 	static const char key[] = "{p:n}:redislock:wake";
@@ -248,8 +255,7 @@ static void prepare(process *process)
 		.wall = hook_wall,
 		.process = hook_process,
 		.random = hook_random,
-		.interrupted = hook_interrupted,
-		.outages = &process->outages
+		.interrupted = hook_interrupted
 	};
 	for (int i = 0; i < p->nodes; i++) {
 		process->nodes[i].endpoint = get_endpoint(id, p->sentinels > 0 ? p->nodes - p->sentinels : i);
@@ -353,6 +359,11 @@ void process_event(const event *event)
 	process->signal = true;
 	process->signal_throws = event->value % 2 == 1;
 	process->signal_forks = event->value >= 2;
+	process_end_poll(process);
+}
+
+void process_end_poll(process *process)
+{
 	if (process->in_poll && !process->paused) {
 		wake(process, sim_now);
 	}

@@ -29,6 +29,7 @@ static void make_lock(process *process)
 	rl_lock_init(&process->lock, process->client.prefix, rl_slice_text("n"), sim_profile.lease_ms[process->id],
 		&process->error);
 	process->has_lock = true;
+	details_give(process);
 	process->seen_valid_until = process->seen_fence = 0;
 	process->acquired_by = -1;
 }
@@ -79,7 +80,8 @@ static rl_status acquire(process *process, int64_t wait_ms)
 			return RL_INTERRUPTED;
 		}
 	}
-	rules_operation_begins(process, OPERATION_ACQUIRE, wait_ms * SIM_MS, -1);
+	rules_operation_begins(process, OPERATION_ACQUIRE, wait_ms * SIM_MS,
+		process->lock.token != NULL && sim_profile.scheduler ? process->acquired_by : -1);
 	status = rl_lock_acquire(&process->lock, &process->client, wait_ms, chosen.length > 0 ? &chosen : NULL,
 		&process->error);
 	rules_operation_ends(process, status);
@@ -131,6 +133,8 @@ static void use_token(process *process)
 			rules_operation_begins(process, OPERATION_INSPECT, 0, -1);
 			status = rl_inspect(&process->client, &process->lock.keys, &inspection, &process->error);
 			rl_buffer_free(&inspection.token);
+			rl_buffer_free(&inspection.holders);
+			rl_buffer_free(&inspection.details);
 			break;
 	}
 	rules_operation_ends(process, status);
@@ -174,7 +178,7 @@ static void hold(process *process)
 
 		process_sleep(process, part);
 		rest -= part;
-		if (sim_chance(25) && !process->dead && process->lock.token != NULL) {
+		if (sim_chance(sim_profile.quorum ? 50 : 25) && !process->dead && process->lock.token != NULL) {
 			renew(process);
 		}
 	}
@@ -182,7 +186,7 @@ static void hold(process *process)
 
 static void give_up(process *process)
 {
-	int64_t dice = sim_between(1, 100);
+	int64_t dice = sim_between(1, 100), held_until;
 	rl_status status;
 
 	if (process->lock.token == NULL) {
@@ -193,6 +197,7 @@ static void give_up(process *process)
 		return;
 	}
 	if (dice <= 10) {
+		holds_draw(process);
 		abandon(process);
 		return;
 	}
@@ -203,7 +208,11 @@ static void give_up(process *process)
 	if (dice <= 22) {
 		process_sleep(process, lease_us(process) < 3 * SIM_S ? lease_us(process) : 3 * SIM_S);
 	}
+	held_until = holds_draw(process);
 	status = release(process);
+	if (status == RL_OK) {
+		holds_promised(held_until);
+	}
 	if (status != RL_OK && status != RL_NO && !process->dead) {
 		if (sim_chance(50)) {
 			release(process);

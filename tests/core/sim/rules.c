@@ -4,6 +4,7 @@
 #include "faults.h"
 #include "keeping.h"
 #include "profile.h"
+#include "scheduler.h"
 
 #include <string.h>
 
@@ -19,6 +20,7 @@ typedef struct acquisition {
 	int64_t fence;
 	int64_t at;
 	int client;
+	bool attached;
 } acquisition;
 
 static acquisition acquisitions[ACQUISITIONS];
@@ -42,6 +44,8 @@ void rules_begin(void)
 	given_back_count = 0;
 	exclusive = true;
 	rules_progress_begin();
+	copies_begin();
+	holds_begin();
 }
 
 void rules_clock_set(void)
@@ -102,7 +106,7 @@ static bool protects(node *node, const process *process, int64_t until)
 {
 	const store_key *key = node_lock(node);
 
-	if (node->lost_at >= operation_all[process->acquired_by].started) {
+	if (node->lost_at >= operation_all[process->acquired_by].started && until < node->lost_at + 179 * SIM_S) {
 		return true;
 	}
 	/* Two microseconds for what the conversions of clocks round. */
@@ -240,7 +244,8 @@ static void check_time(const process *process, const operation *operation)
 	int64_t most = budget(operation, &process->client);
 
 	/* Behind sentinels the last try is three waits: for them, for a connection, and for the answer. */
-	if (took > most + SLACK_US * (sim_profile.sentinels > 0 ? 2 : 1)) {
+	/* Under an event loop, a probe of a silent server is several waits, too. */
+	if (took > most + SLACK_US * (sim_profile.sentinels > 0 || sim_profile.scheduler ? 2 : 1)) {
 		sim_break("time: %s of c%d took %.3f ms, and its budget is %.3f ms", names[operation->kind], process->id,
 			(double) took / SIM_MS, (double) most / SIM_MS);
 	}
@@ -269,7 +274,25 @@ static void check_fence(const process *process, const operation *operation)
 		}
 	}
 	if (acquisition_count < ACQUISITIONS) {
-		acquisitions[acquisition_count++] = (acquisition) {.fence = fence, .at = sim_now, .client = process->id};
+		acquisitions[acquisition_count++] = (acquisition) {
+			.fence = fence, .at = sim_now, .client = process->id, .attached = operation->kind == OPERATION_ATTACH
+		};
+	}
+}
+
+/* A lock that was lost stays lost, whatever is copied. Only an old snapshot, or a token used again, brings it back. */
+static void check_renewal(const process *process, const operation *operation)
+{
+	if (!sim_profile.quorum || !exclusive || process->lock.chosen || sim_profile.memory == MEMORY_OLD
+			|| sim_profile.memory == MEMORY_MIXED) {
+		return;
+	}
+	for (int i = 0; i < acquisition_count; i++) {
+		const acquisition *other = &acquisitions[i];
+
+		if (!other->attached && other->fence > process->lock.fence && other->at < operation->started) {
+			sim_break("renewal: c%d has renewed its lock, and c%d had acquired it since", process->id, other->client);
+		}
 	}
 }
 
@@ -414,7 +437,12 @@ void rules_operation_ends(process *process, rl_status status)
 		if (status == RL_OK) {
 			check_fence(process, operation);
 			check_master(process, operation);
+			holds_check_acquired(process, operation->started);
 		}
+		scheduler_check_acquire(process, status);
+	}
+	if (operation->kind == OPERATION_RENEW && status == RL_OK) {
+		check_renewal(process, operation);
 	}
 	if (operation->kind == OPERATION_RELEASE && !operation->forked) {
 		check_release(process, operation);

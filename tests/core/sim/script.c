@@ -180,6 +180,8 @@ void script_begin(void)
 	if (lua == NULL) {
 		stop("no memory for Lua");
 	}
+	/* Each collection visits all compiled scripts, so it should be rare. */
+	lua_gc(lua, LUA_GCSETPAUSE, 800);
 	luaL_openlibs(lua);
 	luaL_register(lua, "redis", functions);
 	lua_pop(lua, 1);

@@ -75,7 +75,7 @@ store_key *store_find(store *store, store_text name)
 	return NULL;
 }
 
-static void drop_expired(store *store)
+void store_drop_expired(store *store)
 {
 	/* Nobody asks for the list of a waiter that has gone. */
 	for (int i = store->key_count; i-- > 0;) {
@@ -89,7 +89,7 @@ static store_key *add(store *store, store_text name)
 {
 	store_key *key;
 
-	drop_expired(store);
+	store_drop_expired(store);
 	key = &store->keys[store->key_count];
 	if (store->key_count == STORE_KEYS || name.length > STORE_NAME) {
 		stop("a place for the key", name);
@@ -461,7 +461,7 @@ void store_copy(store *to, const store *from)
 
 void store_move(store *to, store *from, store_key *key)
 {
-	drop_expired(to);
+	store_drop_expired(to);
 	if (to->key_count == STORE_KEYS) {
 		stop("a place for the key", (store_text) {key->name, key->name_length});
 	}

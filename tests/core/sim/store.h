@@ -83,6 +83,8 @@ store_result store_run(store *store, const store_text *arguments, int count);
 /* The key, NULL: there is none, or it is over. */
 store_key *store_find(store *store, store_text name);
 
+void store_drop_expired(store *store);
+
 /* Replaces the keys of one server with those of another. */
 void store_copy(store *to, const store *from);
 
@@ -95,6 +97,23 @@ bool store_pop(store *store, store_text name, char item[STORE_ITEM]);
 static inline bool store_same(store_text a, store_text b)
 {
 	return a.length == b.length && __builtin_memcmp(a.data, b.data, a.length) == 0;
+}
+
+static inline store_text store_text_of(const store_key *key)
+{
+	return (store_text) {key->text, key->text_length};
+}
+
+static inline bool store_begins_with(const store_key *key, const char *text)
+{
+	return key->text_length >= __builtin_strlen(text) && __builtin_memcmp(key->text, text, __builtin_strlen(text)) == 0;
+}
+
+/* Whether both have the same text and expiry, or both are NULL. */
+static inline bool store_is_equal(const store_key *a, const store_key *b)
+{
+	return a == NULL || b == NULL ? a == b
+		: a->expires_ms == b->expires_ms && store_same(store_text_of(a), store_text_of(b));
 }
 
 #endif
