@@ -46,7 +46,6 @@ typedef struct rl_pipeline {
 	rl_connection *connection;
 	bool reused;
 	int64_t reserve_us; /* the deadline, counted back from call->end, which a login callable postpones */
-	rl_prelude prelude;
 	int prelude_replies;
 	int replies;
 	bool asking_answered; /* for the request whose reply is next */
@@ -59,6 +58,8 @@ typedef struct rl_pipeline {
 	bool discovering;
 	int64_t discover_at;
 	const rl_endpoint *owner; /* of the first request's slot, when the pipeline began */
+	/* These two are large, and come last. Zero them up to prelude.holder, and discovery.client. */
+	rl_prelude prelude;
 	rl_discovery discovery;
 } rl_pipeline;
 
