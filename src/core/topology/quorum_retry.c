@@ -9,15 +9,19 @@
 enum {
 	/* Shorter pauses would all be the same, because poll() counts in milliseconds. */
 	LEAST_ROUND_TRIP_US = RL_US_PER_MS,
-	MOST_DOUBLINGS = 5
+	MOST_DOUBLINGS = 5,
+	/* Rivals stop waiting for a late node at about the same time: within this share of a command timeout. */
+	MARGIN_SHARE = 50
 };
 
 /* The split votes of one call. */
 typedef struct contest {
 	rl_ballot ballot;  /* of the last try */
-	rl_ballot earlier; /* of the try before it */
+	rl_ballot earlier; /* of a try whose rivals have undone their grants by now, or all zeros */
+	rl_ballot recent;  /* of a split vote that is too recent for that */
 	int splits;
 	rl_node_set avoided; /* failed in a split vote: the retries do not wait for them again */
+	rl_node_set late;    /* the same, but they may only be slow: they are asked before the call gives up */
 	rl_node_set asked;   /* since the wait has ended */
 	bool asks_all;       /* the next try */
 } contest;
@@ -68,9 +72,10 @@ static int64_t split_pause(const rl_call *call, contest *contest, int64_t most_u
 {
 	const int doublings = contest->splits < MOST_DOUBLINGS ? contest->splits : MOST_DOUBLINGS;
 	const int64_t least_us = contest->ballot.leads ? round_trip(contest) / 2 : 2 * round_trip(contest) << doublings;
+	const int64_t margin_us = contest->ballot.late != 0 ? call->client->timeout_us / MARGIN_SHARE : 0;
 
 	contest->splits++;
-	return jitter(call, rl_clock_earlier(least_us, most_us / 2));
+	return margin_us + jitter(call, rl_clock_earlier(least_us, most_us / 2));
 }
 
 /* The moment of the next try within the wait. The last one is at its end. 0: there is none. */
@@ -100,7 +105,8 @@ static int64_t next_after_wait(const rl_call *call, contest *contest)
 	const int64_t spare_us = call->end - now(call) - 2 * round_trip(contest);
 
 	contest->avoided |= contest->ballot.failed;
-	contest->asked |= ~contest->ballot.skipped;
+	contest->late |= contest->ballot.late;
+	contest->asked |= ~contest->ballot.skipped & ~contest->ballot.late;
 	if (spare_us <= 0) {
 		return 0;
 	}
@@ -108,8 +114,25 @@ static int64_t next_after_wait(const rl_call *call, contest *contest)
 		return now(call) + split_pause(call, contest, spare_us / 2);
 	}
 	/* A node that failed before this call may be back, and would make a majority. */
-	contest->asks_all = (contest->ballot.skipped & ~contest->asked) != 0;
+	contest->asks_all = (contest->ballot.skipped & ~contest->asked & ~contest->avoided) != 0;
 	return contest->asks_all ? now(call) : 0;
+}
+
+/* Before the try at that moment. A rival that waits for a silent node keeps its grants for longer than a pause. */
+static void remember(const rl_call *call, contest *contest, int64_t next)
+{
+	const int64_t timeout_us = call->client->timeout_us;
+	const rl_ballot *recent = &contest->recent;
+	int64_t undone_at;
+
+	if (!recent->split) {
+		contest->recent = contest->ballot;
+	}
+	undone_at = recent->began + timeout_us / RL_QUORUM_LATE_SHARE + timeout_us / MARGIN_SHARE;
+	if (recent->split && (next >= undone_at || (!recent->silent && contest->late == 0))) {
+		contest->earlier = *recent;
+		contest->recent.split = false;
+	}
 }
 
 rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen)
@@ -118,7 +141,8 @@ rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen
 	bool overtime = false;
 
 	for (;;) {
-		const rl_node_set skips = contest.avoided | (contest.asks_all ? 0 : rl_batch_suspects(call, true));
+		const rl_node_set skips = contest.avoided
+			| (contest.asks_all ? 0 : contest.late | rl_batch_suspects(call, true));
 		rl_status status = rl_quorum_try(lock, call, chosen, skips, &contest.earlier, &contest.ballot);
 		int64_t next;
 		bool polls;
@@ -139,7 +163,7 @@ rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen
 		if (next == 0) {
 			return status;
 		}
-		contest.earlier = contest.ballot;
+		remember(call, &contest, next);
 		polls = status == RL_NO && !contest.ballot.split && rl_poll_is_crowded(call);
 		if (!(polls ? rl_poll_sleep(call, &lock->keys, next) : rl_call_sleep(call, next))) {
 			return RL_INTERRUPTED;

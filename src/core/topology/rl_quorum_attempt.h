@@ -5,12 +5,20 @@
 #include "../call/rl_request.h"
 #include "../lock/rl_lock.h"
 
+enum {
+	/* Beside a rival, an attempt waits for a late node for this share of a command timeout, and keeps its grants. */
+	RL_QUORUM_LATE_SHARE = 4
+};
+
 /* What the nodes said to an attempt that did not get the lock. */
 typedef struct rl_ballot {
-	bool split;            /* a majority answered, and no holder was seen on a majority */
-	bool leads;            /* the first node that answered, in the order of the list, granted it */
+	bool split;  /* a majority answered, and no holder was seen on a majority */
+	bool leads;  /* the first node that answered, in the order of the list, granted it */
+	bool silent; /* a node was late, or is known to hang */
+	int64_t began;
 	rl_node_set skipped;   /* not asked */
 	rl_node_set failed;    /* asked, and gave no vote */
+	rl_node_set late;      /* asked, and waited for in vain beside a rival */
 	int64_t round_trip_us; /* of the slowest vote */
 	/* For each node that refused, a number that changes with each grant there. 0: it did not refuse. */
 	int64_t grants[RL_QUORUM_MAX_NODES];
@@ -18,7 +26,7 @@ typedef struct rl_ballot {
 
 /*
  * Like rl_topology.acquire, without waiting. skips: the nodes to ask only if too few others answer. It fills the ballot
- * if it returns RL_NO. earlier: that of the last try, or all zeros.
+ * if it returns RL_NO. earlier: one whose rivals have undone their grants by now, or all zeros.
  *
  * It keeps no memory for the next try: a fiber that is suspended in between may never resume.
  */
