@@ -48,7 +48,7 @@ void rl_batch_free(rl_batch *batch);
 /* The functions below are for a caller that decides by itself when a quorum has said enough. */
 
 enum {
-	/* How long a new connection may take to a node that the majority does not need, but that should know of the lock. */
+	/* How long a new connection may take to a node that should know of the lock, once the majority is there. */
 	RL_BATCH_REACH_US = 250 * 1000
 };
 
@@ -70,7 +70,7 @@ void rl_batch_tally(const rl_batch *batch, int index, rl_tally *tally);
  */
 void rl_batch_reach(rl_batch *batch, rl_node_set nodes, int64_t patience_us);
 
-/* The nodes that have failed lately, and have not answered since. resting: only those that should be left alone for now. */
+/* The nodes that have failed lately, and have not answered since. resting: only those to leave alone for now. */
 rl_node_set rl_batch_suspects(const rl_call *call, bool resting);
 
 #endif

@@ -90,7 +90,8 @@ static rl_request_outcome read_verdict(rl_request *vote, const rl_reply *reply, 
 		return RL_REQUEST_UNKNOWN;
 	}
 	if (question->refuse_yes && verdict == 1) {
-		rl_error_set(error, RL_SERVER, "%s: is in service already", question->client->nodes[vote->node].endpoint->display);
+		rl_error_set(error, RL_SERVER, "%s: is in service already",
+			question->client->nodes[vote->node].endpoint->display);
 		memcpy(error->code, "INSERVICE", sizeof("INSERVICE"));
 	}
 	return verdict == 1 ? RL_REQUEST_YES : RL_REQUEST_NO;
@@ -240,7 +241,9 @@ static bool abandon(rl_call *call, const rl_keys *keys, rl_slice token, int64_t 
 	call->lease_until = 0;
 	rl_tally_init(&ready, client->node_count);
 	for (int i = 0; !connects && i < client->node_count; i++) {
-		rl_tally_add(&ready, rl_call_can_write(call, client->nodes[i].endpoint, &command) ? RL_REQUEST_YES : RL_REQUEST_NO, 0);
+		const bool can = rl_call_can_write(call, client->nodes[i].endpoint, &command);
+
+		rl_tally_add(&ready, can ? RL_REQUEST_YES : RL_REQUEST_NO, 0);
 	}
 	if (!connects && rl_tally_outcome(&ready) != RL_REQUEST_YES) {
 		/* Nothing is written: the caller will ask all nodes, and a node that was told before would say "not ours". */
@@ -327,7 +330,8 @@ static rl_status inspect(rl_call *call, const rl_keys *keys, rl_inspection *insp
 	rl_status status;
 	rl_round round;
 
-	if (!rl_keys_node(call->client->prefix, &node_key) || rl_round_begin(&round, call, &inspecting, &question, 0) != RL_OK) {
+	if (!rl_keys_node(call->client->prefix, &node_key)
+			|| rl_round_begin(&round, call, &inspecting, &question, 0) != RL_OK) {
 		rl_buffer_free(&node_key);
 		return rl_error_set(call->error, RL_SYSTEM, "out of memory");
 	}
