@@ -81,7 +81,7 @@ static rl_status acquire(process *process, int64_t wait_ms)
 		}
 	}
 	rules_operation_begins(process, OPERATION_ACQUIRE, wait_ms * SIM_MS,
-		process->lock.token != NULL && sim_profile.scheduler ? process->acquired_by : -1);
+		process->lock.token != NULL ? process->acquired_by : -1);
 	status = rl_lock_acquire(&process->lock, &process->client, wait_ms, chosen.length > 0 ? &chosen : NULL,
 		&process->error);
 	rules_operation_ends(process, status);

@@ -135,6 +135,14 @@ static void check_lease(const process *process)
  */
 void rules_granted(store_text token, process *to)
 {
+	int number;
+	const process *maker = process_of_token(token, &number);
+
+	/* A far node's late grant to an attempt that has failed. Nobody shares that token, and it hides no other. */
+	if (sim_profile.quorum && maker != NULL && !maker->tokens[number].owned && maker->tokens[number].operation >= 0
+			&& operation_all[maker->tokens[number].operation].over) {
+		return;
+	}
 	for (int i = 0; i < SIM_CLIENTS; i++) {
 		process *other = &process_all[i];
 
