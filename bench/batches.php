@@ -6,7 +6,7 @@ declare(strict_types=1);
  * Puts network.php before the servers, without a delay so far. Nodes of a cluster announce its ports.
  *
  * @param list<RedisServer> $servers
- * @return array{Worker, string} the network, and a DSN
+ * @return array{Worker, string, array<string>} the network, a DSN, and that of each server
  */
 function behind_network(array $servers, bool $cluster): array
 {
@@ -22,7 +22,8 @@ function behind_network(array $servers, bool $cluster): array
 			wait_until(static fn (): bool => str_contains($redis->must('CLUSTER', 'NODES'), ":$port@"), 'ports spread');
 		}
 	}
-	return [$network, "redis://127.0.0.1:$ports[0]"];
+	$dsns = array_map(static fn (int $port): string => "redis://127.0.0.1:$port", $ports);
+	return [$network, $dsns[0], $dsns];
 }
 
 function scripts_run(Cluster $cluster): int
@@ -76,9 +77,11 @@ function measure_sets(): void
 {
 	$rows = [['round trips of a free set', 'names', 'acquire', 'renew', 'release']];
 	$deployments = ['one server' => [RedisServer::start(tcp: true)], 'cluster' => (new Cluster())->nodes];
+	$deployments['quorum'] = array_map(static fn (): RedisServer => RedisServer::start(tcp: true), [1, 2, 3]);
 	foreach ($deployments as $name => $servers) {
-		[$network, $dsn] = behind_network($servers, $name === 'cluster');
-		$client = new RedisLock\Client($dsn, 'bench:', timeout: 10.0);
+		[$network, $dsn, $all] = behind_network($servers, $name === 'cluster');
+		$client = new RedisLock\Client($name === 'quorum' ? $all : $dsn, 'bench:', timeout: 10.0);
+		$name !== 'quorum' || $client->initializeQuorum();
 		foreach ([10, 100] as $count) {
 			$set = $client->locks(array_map(static fn (int $i): string => "job-$i", range(1, $count)));
 			// The first pass connects. In the second, writes that leave together arrive before any answer does.

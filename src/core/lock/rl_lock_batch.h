@@ -5,26 +5,10 @@
 #ifndef RL_LOCK_BATCH_H
 #define RL_LOCK_BATCH_H
 
-#include "../call/rl_request.h"
-#include "rl_account.h"
-
-enum {
-	RL_LOCK_BATCH_MAX = 100
-};
-
-/* One lock's part in a call. The caller sets `lock`, and `lease_ms` for an acquire or a renewal. */
-typedef struct rl_member {
-	rl_lock *lock;
-	int64_t lease_ms;
-	bool done;        /* later batches skip it */
-	rl_status status; /* once it is done */
-	bool maybe_run;   /* a command was sent, and its outcome is unknown */
-	rl_before before;
-	rl_request request;
-} rl_member;
+#include "rl_member.h"
 
 /*
- * Not on a quorum. Returns how many locks at the front were taken. Those behind the first gap are released at once,
+ * Returns how many locks at the front were taken. Those behind the first gap are released at once,
  * because waiting for one lock while holding a later one could deadlock.
  *
  * probes: for so many members after the first `count`, the same round trip only asks whether they are held.
