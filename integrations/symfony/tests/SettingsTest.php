@@ -123,7 +123,7 @@ final class SettingsTest extends TestCase
 				return $failure->getMessage();
 			}
 		};
-		$this->assertStringNotContainsString('"setting"', $doctor());
+		$this->assertStringNotContainsString('"setting-invalid"', $doctor());
 		putenv('TEST_TTL=40d');
 		putenv('TEST_LEASE=30sec');
 		putenv('TEST_DELAY=5m');

@@ -51,7 +51,8 @@ $main = <<<'PHP'
 	require getenv('FILE');
 	PHP;
 $opcache = ['opcache.enable_cli' => '1', 'opcache.file_update_protection' => '0'];
-if (!extension_loaded('Zend OPcache') && is_file(ini_get('extension_dir') . '/opcache.so')) {
+// Opcache leaks under the sanitizers.
+if (!extension_loaded('Zend OPcache') && is_file(PHP_EXTENSION_DIR . '/opcache.so') && !getenv('TEST_ASAN')) {
 	$opcache['zend_extension'] = 'opcache';
 }
 foreach (['as compiled' => ['opcache.enable_cli' => '0'], 'optimized' => $opcache] as $how => $settings) {

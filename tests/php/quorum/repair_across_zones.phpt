@@ -19,7 +19,7 @@ foreach ([2, 30, 80] as $i => $ms) {
 $dsns = array_map(fn (FaultProxy $proxy) => $proxy->dsn(), $proxies);
 $client = new RedisLock\Client($dsns, $quorum->prefix, connectTimeout: 20.0, timeout: 20.0);
 
-$names = ['thread', 'explicit'];
+$names = ['thread', 'explicit', 'set a', 'set b'];
 
 // As after a race: a rival had the far node at the time of the acquire.
 foreach ($names as $name) {
@@ -27,7 +27,8 @@ foreach ($names as $name) {
 }
 $byThread = $client->lock('thread', 9.0, renewFor: 600.0);
 $explicit = $client->lock('explicit', 100.0);
-check($byThread->acquire(5.0) && $explicit->acquire(5.0, 'mine'), 'two nodes grant the locks');
+$set = $client->locks(['set a', 'set b'], 100.0);
+check($byThread->acquire(5.0) && $explicit->acquire(5.0, 'mine') && $set->acquire(5.0), 'two nodes grant the locks');
 $proxies[2]->waitQuiet();
 foreach ($names as $name) {
 	$quorum->look(2)->must('DEL', $quorum->prefix . $name);
@@ -35,10 +36,10 @@ foreach ($names as $name) {
 
 function wait_for_copies(string $what): void
 {
-	global $quorum, $names, $byThread, $explicit;
-	wait_until(function () use ($quorum, $names, $byThread, $explicit): bool {
+	global $quorum, $names, $byThread, $explicit, $set;
+	wait_until(function () use ($quorum, $names, $byThread, $explicit, $set): bool {
 		$byThread->assertHeld();
-		$explicit->renew() || throw new RuntimeException('a lock is lost');
+		$explicit->renew() && $set->renew() || throw new RuntimeException('a lock is lost');
 		$isEverywhere = fn (string $name) => $quorum->held($name, token: $quorum->tokens($name)[1] ?? '') === 3;
 		return array_filter($names, $isEverywhere) === $names;
 	}, $what, every: 0.1);
@@ -48,7 +49,7 @@ function wait_for_copies(string $what): void
 wait_for_copies('the far node gets the locks');
 foreach ($quorum->all() as $i) {
 	$quorum->kill($i);
-	check($explicit->renew(), "without node $i: renew()");
+	check($explicit->renew() && $set->renew(), "without node $i: renew()");
 	// Only a renewal that begins after the kill makes the lease end later than this.
 	$end = fn () => hrtime(true) / 1e9 + $byThread->remaining();
 	$before = hrtime(true) / 1e9 + 9.0 * 0.99;
@@ -58,7 +59,7 @@ foreach ($quorum->all() as $i) {
 	$quorum->endSitOut($i);
 	wait_for_copies("node $i gets the locks back after its restart");
 }
-check($byThread->release() && $explicit->release(), 'release()');
+check($byThread->release() && $explicit->release() && $set->release(), 'release()');
 foreach ($names as $name) {
 	$quorum->waitHeld(0, $name);
 }
