@@ -3,7 +3,7 @@
 #define PHP_REDISLOCK_CLIENT_H
 
 #include "../../php_redislock.h"
-#include "../core/call/rl_client.h"
+#include "../core/routing/rl_client.h"
 
 typedef struct php_redislock_client {
 	rl_client *core;            /* NULL until the constructor has run */

@@ -1,7 +1,7 @@
 /* Connects a call to the current master of its lock, and notices when another server takes over. */
 #include "rl_call_private.h"
 
-#include "rl_discovery.h"
+#include "../routing/rl_discovery.h"
 
 enum {
 	/* A connect that fails after this long counts as an outage. */

@@ -5,7 +5,7 @@
 #ifndef RL_PIPELINE_H
 #define RL_PIPELINE_H
 
-#include "rl_discovery.h"
+#include "../routing/rl_discovery.h"
 #include "rl_prelude.h"
 #include "rl_request.h"
 
