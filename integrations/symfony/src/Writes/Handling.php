@@ -5,6 +5,7 @@ namespace RedisLock\Symfony\Writes;
 
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Symfony\Messenger\Connections;
+use RuntimeException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\HandledStamp;
@@ -47,13 +48,17 @@ final class Handling
 		return $this->acknowledgements !== [];
 	}
 
-	public function sendAcknowledgements(): void
+	/** @param Throwable|null $failure what the bus threw, which has rolled its transaction back */
+	public function sendAcknowledgements(?Throwable $failure): void
 	{
-		$refusal = $this->scope->refusal();
+		// Wrapped, because a worker retries the envelope that an exception carries, and that is another message's.
+		$cause = $this->scope->refusal() ?? ($failure === null
+			? null
+			: new RuntimeException("The batch was not committed: {$failure->getMessage()}", 0, $failure));
 		foreach ($this->acknowledgements as [$stamp, $envelope, $problem, $isCommitted]) {
-			$refusal === null || $isCommitted
+			$cause === null || $isCommitted
 				? $stamp->ack($envelope, $problem)
-				: $stamp->ack($envelope->withoutAll(HandledStamp::class), $problem ?? $refusal);
+				: $stamp->ack($envelope->withoutAll(HandledStamp::class), $problem ?? $cause);
 		}
 	}
 }
