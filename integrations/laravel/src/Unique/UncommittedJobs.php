@@ -1,0 +1,58 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Unique;
+
+use Illuminate\Database\Connection;
+use WeakMap;
+
+/**
+ * The unique jobs that a database queue has stored in an open transaction. A rollback deletes such a job.
+ *
+ * @internal
+ */
+final class UncommittedJobs
+{
+	/** Each costs a query after a rollback. Further ones keep their locks. */
+	private const MOST = 1000;
+
+	/** @var WeakMap<Connection, list<array{int, Dispatch}>> each with the level of the transaction that has its row */
+	private WeakMap $jobs;
+
+	public function __construct()
+	{
+		$this->jobs = new WeakMap();
+	}
+
+	/** Call it when the push has succeeded. */
+	public function follow(Dispatch $dispatch): void
+	{
+		$database = $dispatch->database();
+		$level = $database?->transactionLevel() ?? 0;
+		if ($database === null || $level === 0 || count($this->jobs[$database] ?? []) >= self::MOST) {
+			$dispatch->settle();
+			return;
+		}
+		$this->jobs[$database] ??= [];
+		$this->jobs[$database][] = [$level, $dispatch];
+	}
+
+	public function transactionEnded(Connection $database, bool $committed): void
+	{
+		$jobs = $this->jobs[$database] ?? [];
+		unset($this->jobs[$database]);
+		$open = $database->transactionLevel();
+		foreach ($jobs as [$level, $dispatch]) {
+			if (!$committed && $level > $open) {
+				// It asks the queue, because MySQL may have committed the row implicitly.
+				$dispatch->releaseUnlessQueued();
+			} elseif ($open === 0) {
+				$dispatch->settle();
+			} else {
+				$this->jobs[$database] ??= [];
+				$this->jobs[$database][] = [min($level, $open), $dispatch];
+			}
+		}
+	}
+}
