@@ -173,5 +173,8 @@ final class MigrationTest extends ApplicationTestCase
 		$this->assertSame('queue', Cache::lock('a')->getConnectionName());
 		$this->assertTrue(Cache::lock('a', 100)->get());
 		$this->assertSame(1, $this->redis(2)->exists($this->key('a')));
+		$this->store()->setLockConnection(null);
+		$this->assertTrue(Cache::lock('a', 100)->get());
+		$this->assertSame(1, $this->redis(1)->exists($this->key('a')));
 	}
 }
