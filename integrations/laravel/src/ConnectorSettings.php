@@ -31,6 +31,11 @@ final class ConnectorSettings
 	{
 		$parsed = (new ConfigurationUrlParser())->parseConfiguration($connection);
 		$driver = strtolower((string) ($parsed['driver'] ?? ''));
+		// Laravel lets "redis://" overrule the scheme in the URL's own query.
+		$url = is_string($connection) ? $connection : (string) ($connection['url'] ?? '');
+		if (preg_match('/[?&]scheme=([^&#]+)/', $url, $query) === 1 && self::isTls($query[1])) {
+			$driver = 'tls';
+		}
 		return (in_array($driver, ['tcp', 'tls'], true) ? ['scheme' => $driver] : []) + $parsed;
 	}
 

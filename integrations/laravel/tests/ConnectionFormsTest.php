@@ -193,6 +193,7 @@ final class ConnectionFormsTest extends ApplicationTestCase
 		return [
 			'context' => [['default' => ['context' => ['stream' => ['verify_peer_name' => false]]] + $server]],
 			'a URL that Laravel overlooks' => [['default' => 'valkeys://app:p%40ss@127.0.0.1:%server']],
+			'the query of a URL' => [['default' => 'redis://app:p%40ss@127.0.0.1:%server?scheme=tls']],
 			'parameters for phpredis' => [['default' => $server, 'options' => ['parameters' => ['scheme' => 'tls']]]],
 			'options for Predis' => [['client' => 'predis', 'default' => $server, 'options' => ['scheme' => 'tls']]],
 			'the second node' => [['clusters' => ['default' => $seeds]]],
