@@ -254,6 +254,9 @@ static bool abandon(rl_call *call, const rl_keys *keys, rl_slice token, int64_t 
 		if (rl_call_write_if_ready(call, client->nodes[i].endpoint, &command, true)) {
 			skips |= rl_node_bit(i);
 			question.told++;
+		} else {
+			/* A stalled node answers no new connection. The parked one may be dead, so this is only a copy. */
+			rl_call_write_behind(call, client->nodes[i].endpoint, &command);
 		}
 	}
 	if (question.told < client->node_count && rl_round_begin(&round, call, &releasing, &question, skips) == RL_OK) {
