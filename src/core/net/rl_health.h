@@ -23,7 +23,9 @@ typedef struct rl_health {
 	int64_t checked_at;
 	int64_t unanswered_at;
 	int64_t discover_at; /* when they ask next whether another server is the master */
-	/* The last waiting acquire that ended with a failure, and why. */
+	/* The end of the last try of a fiber that this node of a quorum left unanswered. */
+	int64_t timed_out_at;
+	/* The last waiting acquire that ended with a failure. The error is that of the later of these two. */
 	int64_t gave_up_at;
 	rl_error error;
 	rl_buffer key; /* of a call that got no answer: a proxy needs one to route the probe */

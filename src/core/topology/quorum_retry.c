@@ -135,16 +135,74 @@ static void remember(const rl_call *call, contest *contest, int64_t next)
 	}
 }
 
+/* The record of a node, if a fiber's try has found too many of them silent at that moment or later. */
+static const rl_health *find_timeout(const rl_call *call, int64_t since)
+{
+	const rl_client *client = call->client;
+	int silent = 0;
+
+	for (int i = 0; call->scheduled != NULL && i < client->node_count; i++) {
+		const rl_health *node = rl_pool_health(call->runtime->connections, client->nodes[i].endpoint);
+
+		if (node != NULL && node->silent && node->timed_out_at != 0 && node->timed_out_at >= since
+			&& 2 * ++silent >= client->node_count) {
+			return node;
+		}
+	}
+	return NULL;
+}
+
+static void note_timeout(const rl_call *call)
+{
+	for (int i = 0; i < call->client->node_count; i++) {
+		rl_health *node = rl_pool_health(call->runtime->connections, call->client->nodes[i].endpoint);
+
+		if (node != NULL && node->silent) {
+			node->timed_out_at = now(call);
+			node->error = *call->error;
+		}
+	}
+}
+
+/*
+ * A try on a quorum that hangs blocks the loop for a timeout. The fibers whose tries were due before it ended share its
+ * failure, or they would block the loop one after the other.
+ */
+static rl_status try_or_share(rl_lock *lock, rl_call *call, const rl_slice *chosen, contest *contest, int64_t due_at)
+{
+	const rl_node_set skips = contest->avoided
+		| (contest->asks_all ? 0 : contest->late | rl_batch_suspects(call, true));
+	const rl_health *failed = find_timeout(call, due_at);
+	rl_status status;
+
+	/* A failure within the wait does not replace the last try. */
+	if (failed != NULL && (failed->timed_out_at >= call->wait_until || now(call) < call->wait_until)) {
+		rl_call_note_delay(call);
+		return rl_error_set(call->error, RL_QUORUM, "nothing was sent, because another fiber has just failed: %s",
+			failed->error.message);
+	}
+	status = rl_quorum_try(lock, call, chosen, skips, &contest->earlier, &contest->ballot);
+	if (status == RL_QUORUM && call->scheduled != NULL) {
+		note_timeout(call);
+	}
+	return status;
+}
+
 rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen)
 {
 	contest contest = {0};
 	bool overtime = false;
+	int64_t next = INT64_MAX;
 
+	if (find_timeout(call, call->started - call->client->timeout_us) != NULL) {
+		/* Let the loop start its other fibers, so that their first tries can be shared too. */
+		next = rl_clock_earlier(call->wait_until, rl_call_backoff(call));
+		if (!rl_call_sleep(call, next)) {
+			return RL_INTERRUPTED;
+		}
+	}
 	for (;;) {
-		const rl_node_set skips = contest.avoided
-			| (contest.asks_all ? 0 : contest.late | rl_batch_suspects(call, true));
-		rl_status status = rl_quorum_try(lock, call, chosen, skips, &contest.earlier, &contest.ballot);
-		int64_t next;
+		const rl_status status = try_or_share(lock, call, chosen, &contest, next);
 		bool polls;
 
 		if (status != RL_NO && status != RL_LOST && status != RL_QUORUM) {
