@@ -86,18 +86,20 @@ function measure_waiting_names(RedisServer $server, RespConnection $redis): void
 	);
 	$network = new Worker('require ' . var_export(__DIR__ . '/network.php', true) . ';', ["unix://$server->socket"]);
 	[$port] = $network->hear();
-	$network->tell(1_000_000);
-	$network->hear();
 	$far = new RedisLock\Client("redis://127.0.0.1:$port", 'bench:', connectTimeout: 30.0, timeout: 30.0);
 	$rows = [['waiting names, 2 ms from Redis', 'ticks that a 10 ms timer keeps']];
 	foreach ([600, 6000] as $names) {
 		$hold($names);
 		$alone = timer_ticks();
-		wait_for_names($far, $names, 600.0, static function () use ($redis, $names, $alone, &$rows): void {
+		// The first and last tries are not measured, so they go without the delay.
+		$measure = static function () use ($network, $redis, $names, $alone, &$rows): void {
+			$network->ask(1_000_000);
 			suspend_for(1.0);
 			$rows[] = [number_format($names), sprintf('%.0f %%', 100 * timer_ticks() / $alone)];
+			$network->ask(0);
 			$redis->must('FLUSHALL');
-		});
+		};
+		wait_for_names($far, $names, 600.0, $measure);
 	}
 	table($rows);
 
