@@ -51,11 +51,11 @@ bool cluster_turns_away(node *node, wire *wire, const store_text *keys, int coun
 {
 	const int number = node_number(node);
 	const bool asking = wire->asking;
-	const int owner = master_of(node, cluster_shard(keys[0]));
+	const int owner = count > 0 ? master_of(node, cluster_shard(keys[0])) : number;
 	int missing = 0;
 
 	wire->asking = false;
-	if (!sim_profile.cluster || sim_profile.sentinels > 0) {
+	if (!sim_profile.cluster || sim_profile.sentinels > 0 || count == 0) {
 		return false;
 	}
 	node->store.time_us = node_clock(node);

@@ -103,7 +103,7 @@ static void round_trips_on_a_quorum_with_a_silent_node(void **state)
 
 	assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
 	world_stop(2, true);
-	count_round_trips(f, LOCKS);
+	count_round_trips(f, 2);
 }
 
 static void a_minority_renews_nothing(void **state)
