@@ -14,6 +14,10 @@ function package_manifests(): array
 
 function php_files(string $folder): array
 {
+	// A class map may name single files.
+	if (is_file($folder)) {
+		return [$folder];
+	}
 	$files = iterator_to_array(new RecursiveIteratorIterator(new RecursiveDirectoryIterator(rtrim($folder, '/'))));
 	return preg_grep('/\.php$/', array_keys($files));
 }
