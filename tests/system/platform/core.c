@@ -89,7 +89,6 @@ static bool interrupted(void *context)
 /* What one worker process has. */
 typedef struct worker {
 	rl_runtime runtime;
-	rl_outages outages;
 	rl_client client;
 	rl_lock lock;
 	rl_error error;
@@ -105,7 +104,6 @@ static bool begin(worker *worker, const char *dsn, const char *name)
 		.random = random_bytes,
 		.interrupted = interrupted,
 		.connections = rl_pool_new(),
-		.outages = &worker->outages
 	};
 	worker->client = (rl_client) {
 		.topology = &rl_topology_server,
