@@ -89,7 +89,8 @@ bool rl_reply_says_replica(const rl_reply *reply);
 /* The text of a string, status or error. */
 static inline rl_slice rl_reply_text(const rl_reply *reply, const rl_value *value)
 {
-	return rl_slice_make(reply->text.data + value->offset, value->length);
+	/* A reply without any text has no buffer, and C allows no sum with NULL. */
+	return value->length == 0 ? rl_slice_text("") : rl_slice_make(reply->text.data + value->offset, value->length);
 }
 
 /* In the place of an element: the reply itself, which is no array. */
