@@ -3,5 +3,5 @@
  * others begins with it. */
 require __DIR__ . '/skipif.inc';
 if (getenv('SKIP_SLOW_TESTS')) {
-	echo 'skip slow test';
+	die('skip slow test');
 }
