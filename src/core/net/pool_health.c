@@ -1,18 +1,10 @@
-/* What a pool knows about servers that fail, and how it bounds its connections to them. */
+/* What a pool knows about servers that fail. */
 #include "rl_pool_private.h"
 
 #include <string.h>
 
-enum {
-	/* One unanswered connection may be a dead path. If a second one is unanswered too, it is the server. */
-	STALLED_AT = 2,
-	MAX_PARKED_PER_SERVER = 3
-};
-
-static bool leads_to(const entry *each, const rl_endpoint *server)
-{
-	return strcmp(rl_connection_endpoint(each->connection)->address, server->address) == 0;
-}
+/* One unanswered connection may be a dead path. If a second one is unanswered too, it is the server. */
+enum { STALLED_AT = 2 };
 
 static bool is_unanswered(const entry *each)
 {
@@ -82,25 +74,6 @@ void rl_pool_add_probe(const rl_pool *pool, entry *added)
 	rl_connection_begin_with_probe(added->connection,
 		keyed ? rl_slice_make(health->key.data, health->key.length) : rl_slice_text(""));
 	added->probes = true;
-}
-
-/*
- * A paused server forgets the commands of a connection that is closed, and releases may be among them. So only a
- * connection that it has passed over is closed.
- */
-void rl_pool_make_room(rl_pool *pool, const rl_endpoint *server)
-{
-	entry **link = &pool->first;
-	int parked = 0;
-
-	while (*link != NULL) {
-		if ((*link)->use == USE_PARKED && leads_to(*link, server) && ++parked > MAX_PARKED_PER_SERVER
-			&& (*link)->overtaken) {
-			rl_pool_remove(link);
-		} else {
-			link = &(*link)->next;
-		}
-	}
 }
 
 rl_connection *rl_pool_last_parked(const rl_pool *pool, const rl_endpoint *endpoint)

@@ -5,6 +5,8 @@
 #include "rl_pool.h"
 #include "rl_returned.h"
 
+#include <string.h>
+
 typedef enum use {
 	USE_BUSY,
 	USE_IDLE,
@@ -32,16 +34,15 @@ struct rl_pool {
 	int broken; /* connections that were, and in whose place none was opened yet */
 };
 
-/* Takes *link out of the list and closes its connection. */
-void rl_pool_remove(entry **link);
+static inline bool leads_to(const entry *each, const rl_endpoint *server)
+{
+	return strcmp(rl_connection_endpoint(each->connection)->address, server->address) == 0;
+}
 
 /* Whether the server has left so many connections unanswered that a new one must begin with a probe. */
 bool rl_pool_is_stalled(const rl_pool *pool, const rl_endpoint *server);
 
 /* Makes a connection that was just opened begin with a probe. */
 void rl_pool_add_probe(const rl_pool *pool, entry *added);
-
-/* Before a connection to the server is opened: closes the oldest overtaken ones, if too many are parked. */
-void rl_pool_make_room(rl_pool *pool, const rl_endpoint *server);
 
 #endif
