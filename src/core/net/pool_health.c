@@ -1,6 +1,8 @@
 /* What a pool knows about servers that fail. */
 #include "rl_pool_private.h"
 
+#include "../base/rl_clock.h"
+
 #include <string.h>
 
 /* One unanswered connection may be a dead path. If a second one is unanswered too, it is the server. */
@@ -36,6 +38,16 @@ rl_health *rl_pool_note_failure(rl_pool *pool, const rl_endpoint *server, bool s
 		health->silent = silent;
 	}
 	return health;
+}
+
+void rl_pool_note_late_failure(rl_pool *pool, const rl_endpoint *server)
+{
+	const int64_t moment = rl_clock_now();
+	rl_health *health = rl_health_add(&pool->health, server, moment);
+
+	if (health != NULL) {
+		rl_health_back_off(health, moment);
+	}
 }
 
 void rl_pool_note_answer(rl_pool *pool, const rl_endpoint *server)

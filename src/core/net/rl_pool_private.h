@@ -42,6 +42,12 @@ static inline bool leads_to(const entry *each, const rl_endpoint *server)
 /* Whether the server has left so many connections unanswered that a new one must begin with a probe. */
 bool rl_pool_is_stalled(const rl_pool *pool, const rl_endpoint *server);
 
+/*
+ * A connection broke before it had answered, and after its call had ended. A quorum does not wait for its slowest node,
+ * so without this every call would try that node again.
+ */
+void rl_pool_note_late_failure(rl_pool *pool, const rl_endpoint *server);
+
 /* Makes a connection that was just opened begin with a probe. */
 void rl_pool_add_probe(const rl_pool *pool, entry *added);
 

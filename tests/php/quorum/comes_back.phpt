@@ -46,6 +46,8 @@ while (hrtime(true) / 1e9 < $begin + 6.0 || $cycles < 200) {
 	$lock = $client->lock('job', 30.0);
 	$failed += $lock->acquire() > 0 && $lock->release() ? 0 : 1;
 	$cycles++;
+	// At first he hangs up between two calls, later during one.
+	hrtime(true) / 1e9 < $begin + 3.0 && usleep(10_000);
 }
 same(0, $failed, 'the others do the work');
 $took = hrtime(true) / 1e9 - $begin;
