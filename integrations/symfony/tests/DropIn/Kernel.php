@@ -14,10 +14,12 @@ use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Component\Config\Loader\LoaderInterface;
 use Symfony\Component\Console\Input\StringInput;
 use Symfony\Component\Console\Output\NullOutput;
+use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\HttpKernel\Kernel as BaseKernel;
 
 /** A booted application in this process. Several can run at once. */
-final class Kernel extends BaseKernel
+final class Kernel extends BaseKernel implements CompilerPassInterface
 {
 	private string $folder;
 
@@ -66,6 +68,15 @@ final class Kernel extends BaseKernel
 			$container->autowire(Import::class)->setAutoconfigured(true);
 			$container->register('logger', NullLogger::class);
 		});
+	}
+
+	/** FrameworkBundle 8.1 hands options that nobody has set to a rate limiter, and that of 7.4 refuses the ones it does not know. */
+	public function process(ContainerBuilder $container): void
+	{
+		if ($container->hasDefinition('limiter.api')) {
+			$limiter = $container->getDefinition('limiter.api');
+			$limiter->replaceArgument(0, array_filter($limiter->getArgument(0), fn ($option) => $option !== null));
+		}
 	}
 
 	public function get(string $id): object
