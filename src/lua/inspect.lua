@@ -1,6 +1,6 @@
 -- inspect: what is known of a lock. Changes nothing.
 --
--- KEYS  lock, fence, wait flag, holders; on a quorum node instead of holders
+-- KEYS  lock, fence, wait flag, holders; on a quorum node instead of holders; optional: details
 -- ARGV  on a quorum: 1 run_id of this server
 --       last, optional: "details". An eighth value then has for each holder: the length of its record, a space, the record
 -- Answers {1, token, what is left of the lease in ms or -1, last fence or "", 1 if somebody waits, milliseconds}; or

@@ -1,6 +1,6 @@
 -- permit_renew: extends the lease of permits. It never shortens one.
 --
--- KEYS  lock, holders
+-- KEYS  lock, holders; optional: details
 -- ARGV  1 token   2 lease in ms   3 weight   4 if present: also renew the details
 -- Answers {1, what is left of the lease in ms}. {0}: the token holds no permit.
 --include lib/version.lua

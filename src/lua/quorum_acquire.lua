@@ -1,6 +1,6 @@
 -- quorum_acquire: one node's grant.
 --
--- KEYS  lock, fence, node; attach, if others may use the same token
+-- KEYS  lock, fence, node; attach, if others may use the same token; optional: details
 -- ARGV  1 token   2 lease in ms   3 retention of the fence in ms   4 proposed fence   5 run_id of this server
 --       6 with the attach key: the ID of this attempt, for quorum_undo
 -- Answers
@@ -43,7 +43,7 @@ if not fence then
 	take_back(KEYS[1], ARGV[1])
 	return problem
 end
-if KEYS[4] then
+if ARGV[6] then
 	redis.pcall('SET', KEYS[4], ARGV[6] .. ' ' .. fence, 'PX', ARGV[2])
 end
 if details then

@@ -1,6 +1,6 @@
 -- raise: makes the stored fence at least that large, if the token holds the lock here.
 --
--- KEYS  lock, fence, node
+-- KEYS  lock, fence, node; optional: details
 -- ARGV  1 token   2 fence   3 retention of the fence in ms   4 run_id of this server
 --       5 the fence that must be stored, because others may use the same token; "": do not compare
 -- Answers

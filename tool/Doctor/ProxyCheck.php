@@ -25,7 +25,7 @@ final class ProxyCheck implements Check
 				$answer = $node->ask('INFO', 'server');
 				if ($answer instanceof RespError && !$answer->isAboutRights()) {
 					$sign = "it answers INFO with \"{$answer->getMessage()}\"";
-				} elseif (is_string($answer) && !str_contains($answer, 'run_id:')) {
+				} elseif (is_string($answer) && preg_match('/run_id:|kvrocks_version:/', $answer) !== 1) {
 					$sign = 'its answer to INFO is not from Redis';
 				}
 			} catch (NoAnswer $problem) {

@@ -36,7 +36,15 @@ final class ServerCheck extends NodeCheck
 		$version = $valkey ?? $server['redis_version'] ?? '';
 		$name = $valkey === null ? 'Redis' : 'Valkey';
 		$least = $valkey === null ? '6.0' : '7.2';
-		if ($version === '' || version_compare($version, $least, '<')) {
+		if (isset($server['kvrocks_version'])) {
+			// It reports Redis 4.0, whatever it can do.
+			yield Finding::warning(
+				'other-server',
+				$node->address(),
+				'Kvrocks is neither Redis nor Valkey',
+				'redislock is tested with Kvrocks 2.14 as a single server, without failovers',
+			);
+		} elseif ($version === '' || version_compare($version, $least, '<')) {
 			yield Finding::problem(
 				'server-version',
 				$node->address(),

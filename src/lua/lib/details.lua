@@ -3,17 +3,17 @@
 --include lib/details_key.lua
 
 local function read_details(token, weight, stamp)
-	local stored, head = redis.pcall('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
+	local stored, head = try('GET', details_key(token, weight)), stamp .. ' ' .. token .. '\n'
 	return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
 
 -- Without a record, deletes what an earlier holder left. Needs the fence key in KEYS[2] if the weight is 0.
 local function write_details(token, weight, stamp, record, lease)
 	if not record then
-		redis.pcall('DEL', details_key(token, weight))
+		try('DEL', details_key(token, weight))
 		return
 	end
-	redis.pcall('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+	try('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
 	if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
 		redis.pcall('PEXPIRE', KEYS[2], lease)
 	end
