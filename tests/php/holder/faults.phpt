@@ -40,7 +40,10 @@ foreach (KINDS as $kind) {
 	unset($lock);
 	gc_collect_cycles();
 	wait_until(fn () => holder($client, "failed:$kind")['minHold'], "$kind: the destructor's retry keeps the hold");
+}
 
+// Not in the loop above, whose ACL would also refuse the waiters.
+foreach (KINDS as $kind) {
 	$begun = hrtime(true);
 	$lock = take($client, $kind, "waited:$kind", ttl: 600.0);
 	$waiter = new Worker(<<<'PHP'
