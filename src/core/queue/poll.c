@@ -73,6 +73,8 @@ static void build_inspect(const rl_call *call, const rl_request *request, rl_com
 {
 	(void) call;
 	rl_command_inspect(command, ((const rl_scheduled *) request->subject)->poll.keys);
+	/* A poll does not read the details, and the script would take their key for that of the holders. */
+	command->optional_keys = 0;
 }
 
 static rl_request_outcome read_inspect(const rl_reply *reply, int64_t *left_ms)
