@@ -59,11 +59,11 @@ final class Fpm
 	}
 
 	/** Sends a request without waiting for its answer. @return resource to be given to answer() */
-	public function send(array $query)
+	public function send(array $query, array $parameters = [])
 	{
 		$stream = stream_socket_client("unix://$this->folder/fpm.sock", $number, $text, 30.0);
 		stream_set_timeout($stream, 120);
-		$parameters = [
+		$parameters += [
 			'SCRIPT_FILENAME' => "$this->folder/request.php",
 			'REQUEST_METHOD' => 'GET',
 			'QUERY_STRING' => http_build_query($query),
@@ -83,6 +83,12 @@ final class Fpm
 	/** What the request printed, without the headers. Null: its process ended before the request did. @param resource $stream */
 	public function answer($stream): ?string
 	{
+		return $this->response($stream)[1] ?? null;
+	}
+
+	/** The same with the headers. @param resource $stream @return array{string, string}|null */
+	public function response($stream): ?array
+	{
 		$all = stream_get_contents($stream);
 		$output = '';
 		$ended = false;
@@ -92,7 +98,7 @@ final class Fpm
 			$ended = $ended || $type === 3;
 			$all = substr($all, 8 + $length + $padding);
 		}
-		return $ended ? substr($output, strpos($output, "\r\n\r\n") + 4) : null;
+		return $ended ? explode("\r\n\r\n", $output, 2) + ['', ''] : null;
 	}
 
 	public function get(array $query): ?string

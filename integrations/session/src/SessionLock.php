@@ -1,0 +1,163 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Session;
+
+use RedisLock;
+use RedisLock\FailureException;
+use RedisLock\LockProvider;
+use RedisLock\Mutex;
+use SensitiveParameter;
+use ValueError;
+
+/**
+ * What a session has in Redis: its lock, the count of its waiters, and a mark that it was destroyed.
+ *
+ * @internal
+ */
+final class SessionLock
+{
+	private const MAX_WAITERS = 1000;
+
+	/** Null also while a request goes on unlocked. */
+	private ?Mutex $lock = null;
+
+	public function __construct(
+		private readonly LockProvider $client,
+		private readonly float $ttl,
+		private readonly float $wait,
+		private readonly float $renewFor,
+		private readonly ?int $maxWaiters,
+		private readonly bool $verify,
+		private readonly bool $failOpen,
+	) {
+		self::checkRange('ttl', $ttl, RedisLock::MIN_TTL, RedisLock::MAX_TTL);
+		self::checkRange('wait', $wait, 0, RedisLock::MAX_WAIT);
+		self::checkRange('renewFor', $renewFor, $ttl, RedisLock::MAX_TTL);
+		self::checkRange('maxWaiters', $maxWaiters ?? 0, 0, self::MAX_WAITERS);
+		if ($maxWaiters > 0) {
+			// A quorum has no semaphores. That must not first show when two requests meet.
+			try {
+				$client->semaphore('session', $maxWaiters);
+			} catch (ValueError $error) {
+				throw new ValueError("A session lock cannot have maxWaiters here: {$error->getMessage()}", 0, $error);
+			}
+		}
+	}
+
+	/** @throws SessionBusyException|FailureException */
+	public function acquire(#[SensitiveParameter] string $id): void
+	{
+		$this->release();
+		$name = self::name($id);
+		$lock = $this->client->lock($name, $this->ttl, renewFor: $this->renewFor);
+		try {
+			if ($this->maxWaiters === null) {
+				$this->waitFor($lock, $name);
+			} elseif ($lock->acquire() === null) {
+				$this->waitWithinLimit($lock, $name, $this->maxWaiters);
+			}
+			$this->lock = $lock;
+		} catch (FailureException $failure) {
+			$this->tolerate($failure);
+		}
+	}
+
+	/** @throws FailureException */
+	public function allowsWrite(): bool
+	{
+		// A write needs time, so a lease that is about to end does not count.
+		if ($this->lock === null || (!$this->verify && $this->lock->remaining() > $this->ttl / 5)) {
+			return true;
+		}
+		try {
+			return $this->lock->renew();
+		} catch (FailureException $failure) {
+			$this->tolerate($failure);
+			return true;
+		}
+	}
+
+	public function release(): void
+	{
+		// The destructor releases without waiting for the reply, and never throws.
+		$this->lock = null;
+	}
+
+	/** Tells the requests that are waiting now that the session was destroyed, and not just emptied. */
+	public function markDestroyed(#[SensitiveParameter] string $id): void
+	{
+		if ($this->lock === null) {
+			return;
+		}
+		try {
+			$this->client->lock(self::name($id) . ':destroyed', $this->longestWait(), autoRelease: false)->acquire();
+		} catch (FailureException) {
+			// The logout has happened. Without the mark, the waiters see an empty session.
+		}
+	}
+
+	/** @throws FailureException */
+	public function wasDestroyed(#[SensitiveParameter] string $id): bool
+	{
+		try {
+			return $this->client->inspect(self::name($id) . ':destroyed')['held'];
+		} catch (FailureException $failure) {
+			$this->tolerate($failure);
+			return false;
+		}
+	}
+
+	/** A session id is a secret. The name of a lock is not: it appears in messages and in `redislock ls`. */
+	public static function name(#[SensitiveParameter] string $id): string
+	{
+		return 'session:' . hash('sha256', $id);
+	}
+
+	private function waitFor(Mutex $lock, string $name): void
+	{
+		if ($lock->acquire($this->wait) === null) {
+			throw new SessionBusyException(
+				"The session did not start: other requests held it for $this->wait s ($name)",
+			);
+		}
+	}
+
+	private function waitWithinLimit(Mutex $lock, string $name, int $limit): void
+	{
+		// All users of a semaphore must agree on its limit, also while a deployment changes it.
+		$permit = $limit === 0 ? null : $this->client->semaphore(
+			"$name:waiters:$limit",
+			$limit,
+			$this->ttl,
+			renewFor: $this->longestWait(),
+		);
+		if ($permit?->acquire() === null) {
+			throw new SessionBusyException("The session did not start: it is in use, and maxWaiters is $limit ($name)");
+		}
+		$this->waitFor($lock, $name);
+	}
+
+	private function longestWait(): float
+	{
+		return min($this->wait + $this->ttl, RedisLock::MAX_TTL);
+	}
+
+	private function tolerate(FailureException $failure): void
+	{
+		if (!$this->failOpen) {
+			throw $failure;
+		}
+		// Not a warning: an error handler could turn that into the exception that the user has opted out of.
+		error_log("redislock/session: the request goes on without a session lock: {$failure->getMessage()}");
+	}
+
+	private static function checkRange(string $option, float $value, float $least, float $most): void
+	{
+		if (!($value >= $least && $value <= $most)) {
+			$message = 'The %s of a session lock must be %g to %.0f, not %g';
+			throw new ValueError(sprintf($message, $option, $least, $most, $value));
+		}
+	}
+}

@@ -1,0 +1,27 @@
+<?php
+/* The decorator on redislock/polyfill. */
+declare(strict_types=1);
+
+require __DIR__ . '/site.inc';
+require __DIR__ . '/polyfill.inc';
+
+same(false, extension_loaded('redislock'), 'the extension is absent');
+$server = RedisServer::start(tcp: true);
+$client = new RedisLock\Client($server->dsn(), timeout: 30.0);
+$site = new Site('plain', ['redislock.servers' => $server->dsn()] + phpredis_on($server));
+check_burst($site, 'polyfill');
+check_burst($site, 'polyfill, maxWaiters', ['options' => '{"maxWaiters": 30}']);
+
+[$finish] = $site->pause($id = $site->visit(), 'add,pause', ['defaults' => 1]);
+between(5.1, 36.0, $client->inspect(session_lock($id))['remaining'], 'without renewal, the lease is about 30 s');
+contains('SessionBusyException', $site->get($id, 'add', ['options' => '{"wait": 0.05}'])->body, 'a wait runs out');
+$client->forceRelease(session_lock($id));
+contains('LostException', $finish()->body, 'a lost lock is noticed');
+
+[$finish] = $site->pause($id, 'pause,login');
+$waiter = $site->send($id, 'add');
+wait_for_waiter($client, $id);
+$finish();
+$reply = $site->reply($waiter);
+same(['2', null, '0'], [$reply->body, $reply->cookie, $site->get($id, '')->body], 'a request waits behind a login');
+finish();
