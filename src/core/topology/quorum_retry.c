@@ -10,6 +10,8 @@ enum {
 	/* Shorter pauses would all be the same, because poll() counts in milliseconds. */
 	LEAST_ROUND_TRIP_US = RL_US_PER_MS,
 	MOST_DOUBLINGS = 5,
+	/* The rival on the first node has won by then, or will not. Only a majority can show that it is the holder. */
+	MOST_YIELDS = 2,
 	/* Rivals stop waiting for a late node at about the same time: within this share of a command timeout. */
 	MARGIN_SHARE = 50
 };
@@ -19,7 +21,9 @@ typedef struct contest {
 	rl_ballot ballot;  /* of the last try */
 	rl_ballot earlier; /* of a try whose rivals have undone their grants by now, or all zeros */
 	rl_ballot recent;  /* of a split vote that is too recent for that */
+	rl_order order;    /* of the next try */
 	int splits;
+	int yields;        /* in a row */
 	rl_node_set avoided; /* failed in a split vote: the retries do not wait for them again */
 	rl_node_set late;    /* the same, but they may only be slow: they are asked before the call gives up */
 	rl_node_set asked;   /* since the wait has ended */
@@ -98,6 +102,27 @@ static int64_t next_in_wait(rl_call *call, contest *contest, rl_status status)
 	return rl_clock_earlier(until, next);
 }
 
+/* The rivals agree on the first node in the list that works. */
+static void choose_order(const rl_call *call, contest *contest)
+{
+	const rl_node_set failing = contest->avoided | contest->late | rl_batch_suspects(call, false);
+
+	contest->order = (rl_order) {.may_yield = true};
+	contest->yields = 0;
+	for (int i = 0; i < call->client->node_count && contest->order.first == 0; i++) {
+		contest->order.first = rl_node_bit(i) & ~failing;
+	}
+}
+
+/* Leaves the rival on the first node the time for its other nodes and its fence. 0: the call gives up. */
+static int64_t next_after_yield(const rl_call *call, contest *contest)
+{
+	const int64_t spare_us = call->end - now(call) - 3 * round_trip(contest);
+
+	contest->order.may_yield = ++contest->yields < MOST_YIELDS;
+	return spare_us > 0 ? now(call) + jitter(call, rl_clock_earlier(2 * round_trip(contest), spare_us / 2)) : 0;
+}
+
 /* A split vote is no contention: the lock may be free. So the call uses the rest of its time. 0: it gives up. */
 static int64_t next_after_wait(const rl_call *call, contest *contest)
 {
@@ -111,8 +136,10 @@ static int64_t next_after_wait(const rl_call *call, contest *contest)
 		return 0;
 	}
 	if (!is_blocked(call, contest)) {
+		choose_order(call, contest);
 		return now(call) + split_pause(call, contest, spare_us / 2);
 	}
+	contest->order.first = 0;
 	/* A node that failed before this call may be back, and would make a majority. */
 	contest->asks_all = (contest->ballot.skipped & ~contest->asked & ~contest->avoided) != 0;
 	return contest->asks_all ? now(call) : 0;
@@ -181,7 +208,7 @@ static rl_status try_or_share(rl_lock *lock, rl_call *call, const rl_slice *chos
 		return rl_error_set(call->error, RL_QUORUM, "nothing was sent, because another fiber has just failed: %s",
 			failed->error.message);
 	}
-	status = rl_quorum_try(lock, call, chosen, skips, &contest->earlier, &contest->ballot);
+	status = rl_quorum_try(lock, call, chosen, skips, &contest->earlier, &contest->order, &contest->ballot);
 	if (status == RL_QUORUM && call->scheduled != NULL) {
 		note_timeout(call);
 	}
@@ -216,12 +243,14 @@ rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen
 		next = next_in_wait(call, &contest, status);
 		if (next == 0 && contest.ballot.split) {
 			overtime = true;
-			next = next_after_wait(call, &contest);
+			next = contest.order.yielded ? next_after_yield(call, &contest) : next_after_wait(call, &contest);
 		}
 		if (next == 0) {
 			return status;
 		}
-		remember(call, &contest, next);
+		if (!contest.order.yielded) {
+			remember(call, &contest, next);
+		}
 		polls = status == RL_NO && !contest.ballot.split && rl_poll_is_crowded(call);
 		if (!(polls ? rl_poll_sleep(call, &lock->keys, next) : rl_call_sleep(call, next))) {
 			return RL_INTERRUPTED;

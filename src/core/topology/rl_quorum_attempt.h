@@ -25,12 +25,22 @@ typedef struct rl_ballot {
 } rl_ballot;
 
 /*
+ * Rivals that have split the vote take the nodes in one order: a try asks the others only when the first node has
+ * answered. So all but one of them hold nothing.
+ */
+typedef struct rl_order {
+	rl_node_set first; /* one node. 0: all are asked at once */
+	bool may_yield;    /* a refusal by that node ends the try */
+	bool yielded;      /* the result: no other node was asked */
+} rl_order;
+
+/*
  * Like rl_topology.acquire, without waiting. skips: the nodes to ask only if too few others answer. It fills the ballot
- * if it returns RL_NO. earlier: one whose rivals have undone their grants by now, or all zeros.
+ * if it returns RL_NO and has not yielded. earlier: one whose rivals have undone their grants by now, or all zeros.
  *
  * It keeps no memory for the next try: a fiber that is suspended in between may never resume.
  */
 rl_status rl_quorum_try(rl_lock *lock, rl_call *call, const rl_slice *chosen, rl_node_set skips,
-	const rl_ballot *earlier, rl_ballot *ballot);
+	const rl_ballot *earlier, rl_order *order, rl_ballot *ballot);
 
 #endif

@@ -36,6 +36,9 @@ rl_status rl_round_begin(rl_round *round, rl_call *call, const rl_request_kind *
 /* Asks, and waits until judge() has decided or the time is over. judge() may ask again. RL_OK, or RL_INTERRUPTED. */
 rl_status rl_round_run(rl_round *round, rl_round_state (*judge)(rl_round *round));
 
+/* For judge(): asks those of these nodes that were skipped so far. */
+void rl_round_ask(rl_round *round, rl_node_set nodes);
+
 /* Whether the question has yet to be written to a node, whose connection is not ready. */
 static inline bool rl_round_has_unasked(const rl_round *round)
 {

@@ -83,7 +83,7 @@ static bool goes_on(const process *process)
 	return !plan.over && !process->dead && sim_broken() == NULL;
 }
 
-static void fail_minority(bool may_be_silent)
+static void fail_minority(void)
 {
 	const int64_t duration = 3600 * SIM_S;
 	const int first = (int) sim_between(0, sim_profile.nodes - 1);
@@ -92,10 +92,10 @@ static void fail_minority(bool may_be_silent)
 	for (int i = 0; i < (sim_profile.nodes - 1) / 2; i++) {
 		node *victim = &node_all[(first + i * stride) % sim_profile.nodes];
 
-		if (may_be_silent && sim_chance(30)) {
+		if (sim_chance(30)) {
 			node_hang(victim, sim_now + duration);
 		} else {
-			node_crash(victim, duration, may_be_silent && sim_chance(40));
+			node_crash(victim, duration, sim_chance(40));
 		}
 		plan.failed++;
 		plan.silent += victim->hangs || victim->silent;
@@ -280,7 +280,7 @@ static void operate(process *process)
 	} else {
 		/* The thread does not wait for its first regular renewal. */
 		process_sleep(process, plan.by_thread ? 3 * SIM_S : time_to_repair());
-		fail_minority(true);
+		fail_minority();
 		process_sleep(process, sim_profile.lease_ms[HOLDER] * SIM_MS * 3 / 2);
 	}
 	plan.over = true;
@@ -324,8 +324,7 @@ void availability_begin(void)
 	}
 	plan.start = 3 * SIM_S;
 	if (sim_chance(40)) {
-		/* Waiting for a silent node can use up the time that the retries need. */
-		fail_minority(false);
+		fail_minority();
 	}
 	for (int i = 0; i < sim_profile.clients; i++) {
 		process_start(i, race);
