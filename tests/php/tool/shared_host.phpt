@@ -17,7 +17,8 @@ $try = fn (array $words, array $settings): array
 $harmless = 'ini_set,set_time_limit,getenv,getmypid,gethostname,cli_set_process_title,exec,proc_open,readlink';
 $basedir = dirname(tool_program(), 2) . ':' . tool_classes() . ":$server->dir";
 $commands = [['ls'], ['inspect', 'job'], ['doctor'], ['top', '--count', '1', '-i', '0.1'], ['run', 'job', 'true']];
-foreach ([['disable_functions' => $harmless], ['open_basedir' => $basedir]] as $settings) {
+$hosts = [['disable_functions' => $harmless], ['disable_functions' => 'scandir'], ['open_basedir' => $basedir]];
+foreach ($hosts as $settings) {
 	foreach ($commands as $words) {
 		$ran = $try($words, $settings);
 		check($ran['status'] === 0 && substr_count($ran['err'], "\n") <= 1, "$words[0] works", ran: $ran);
@@ -29,6 +30,8 @@ $needs = [
 	'putenv' => ['run', 'never', 'true'],
 	'pcntl_exec' => ['run', 'never', 'true'],
 	'posix_kill' => ['run', 'never', 'true'],
+	'stream_isatty' => ['run', 'never', 'true'],
+	'stream_set_timeout' => ['run', 'never', 'true'],
 	'pcntl_fork' => ['bench'],
 	'pcntl_signal' => ['top'],
 	'usleep' => ['watch', 'job', '--for', '5'],
@@ -46,4 +49,4 @@ $ran = $try(['ls', '--servers-file', '/etc/hostname'], ['open_basedir' => $based
 check(str_contains($ran['err'], 'open_basedir'), 'a hidden file', ran: $ran);
 done();
 --EXPECT--
-20 checks passed
+27 checks passed
