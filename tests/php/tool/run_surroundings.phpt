@@ -68,6 +68,14 @@ wait_until(fn () => process_state($worker) !== 'T', 'fg continues the worker');
 $scene->finish();
 same([0, true], [$scene->status(), is_free($scene->name)], 'the job ends as usual');
 
+// With another stdin the job is in the background of the terminal, which stops it when it asks for a password.
+$script = 'exec ' . Scene::run() . ' sh -c \'echo $$ >pid; read a </dev/tty\' </dev/null';
+$scene = new Scene('sh -c ' . escapeshellarg($script), terminal: true);
+wait_until(fn () => process_state($scene->worker()) === 'T', 'the terminal stops the job');
+fwrite($scene->pipes[0], "\x03");
+wait_until(fn () => !$scene->works(), 'Ctrl-C ends a stopped job');
+same([130, true], [$scene->status(), is_free($scene->name)], 'and frees the lock');
+
 // open_basedir hides /proc, and the program.
 $hidden = ['open_basedir' => dirname(tool_program(), 2) . ':' . tool_classes()];
 $scene = new Scene(Scene::run('--ttl 4', $hidden) . SHELL);
@@ -80,4 +88,4 @@ same('ended', $scene->outcome(), 'and the watchdog kills it');
 check(!str_contains($scene->log(), 'redislock:'), 'without a warning', log: $scene->log());
 done();
 --EXPECT--
-14 checks passed
+15 checks passed
