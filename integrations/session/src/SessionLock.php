@@ -53,10 +53,10 @@ final class SessionLock
 		$name = self::name($id);
 		$lock = $this->client->lock($name, $this->ttl, renewFor: $this->renewFor);
 		try {
-			if ($this->maxWaiters === null) {
+			// A try without a wait needs no permit, and reports an outage at once instead of retrying.
+			$triesFirst = $this->maxWaiters !== null || $this->failOpen;
+			if (!$triesFirst || $lock->acquire() === null) {
 				$this->waitFor($lock, $name);
-			} elseif ($lock->acquire() === null) {
-				$this->waitWithinLimit($lock, $name, $this->maxWaiters);
 			}
 			$this->lock = $lock;
 		} catch (FailureException $failure) {
@@ -117,6 +117,8 @@ final class SessionLock
 
 	private function waitFor(Mutex $lock, string $name): void
 	{
+		// The permit is returned when this method ends.
+		$permit = $this->maxWaiters === null ? null : $this->takePermit($name, $this->maxWaiters);
 		if ($lock->acquire($this->wait) === null) {
 			throw new SessionBusyException(
 				"The session did not start: other requests held it for $this->wait s ($name)",
@@ -124,7 +126,7 @@ final class SessionLock
 		}
 	}
 
-	private function waitWithinLimit(Mutex $lock, string $name, int $limit): void
+	private function takePermit(string $name, int $limit): Mutex
 	{
 		// All users of a semaphore must agree on its limit, also while a deployment changes it.
 		$permit = $limit === 0 ? null : $this->client->semaphore(
@@ -136,7 +138,7 @@ final class SessionLock
 		if ($permit?->acquire() === null) {
 			throw new SessionBusyException("The session did not start: it is in use, and maxWaiters is $limit ($name)");
 		}
-		$this->waitFor($lock, $name);
+		return $permit;
 	}
 
 	private function longestWait(): float

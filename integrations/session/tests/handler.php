@@ -3,6 +3,7 @@
 declare(strict_types=1);
 
 require __DIR__ . '/site.inc';
+require __DIR__ . '/pages/action.php';
 
 const BUSY = 'RedisLock\Session\SessionBusyException: The session did not start';
 const LOST = 'RedisLock\LostException: The session was not saved';
@@ -125,6 +126,11 @@ wait_until(fn () => $permits() === 0, 'the permits are back');
 foreach (['ttl' => 0, 'wait' => -1, 'renewFor' => 1, 'maxWaiters' => -1] as $option => $value) {
 	contains("ValueError: The $option of", $site->get($id, '', options(...[$option => $value]))->body, "a bad $option");
 }
+$quorum = new RedisLock\Client([$store->dsn(), $locks->dsn(), shared_dsn()]);
+$limited = fn () => new RedisLock\Session\LockingHandler(client: $quorum, maxWaiters: 1);
+throws(ValueError::class, $limited, 'a quorum cannot count waiters', 'maxWaiters', 'quorum');
+$twice = fn () => new RedisLock\Session\LockingHandler(new RedisLock\Session\LockingHandler(client: $client));
+throws(LogicException::class, $twice, 'two decorators', 'would wait for itself');
 
 // A lock that is deleted, as by eviction.
 [$finish] = $site->pause($id, 'add,pause');
@@ -160,10 +166,13 @@ $redis = $locks->connect();
 $keys = $redis->must('KEYS', '*');
 check($keys !== [] && !str_contains(implode($keys), $id), 'no key has the id');
 $lasting = fn (string $key) => !in_array($redis->must('TTL', $key), [-2, ...range(0, 60)], true);
-[$finish] = $site->pause($id = $site->visit(), 'pause', ['defaults' => 1]);
-$finish();
+$id = $site->visit();
 $redis->must('FLUSHALL');
-$site->get($id, 'add,login', ['defaults' => 1]);
+[$finish] = $site->pause($id, 'pause,login', ['defaults' => 1]);
+$waiter = $site->send($id, 'add', ['defaults' => 1]);
+wait_for_waiter($client, $id);
+$id = $finish()->cookie;
+$site->reply($waiter);
 $keys = $redis->must('KEYS', '*');
 same([true, []], [$keys !== [], array_filter($keys, $lasting)], 'by default no key lasts longer than a minute');
 
@@ -205,7 +214,8 @@ same('2', $finishOpen()->body, 'except with failOpen');
 $reply = $site->get($id, 'add', $quick);
 check(preg_match('/^RedisLock.(Connection|Uncertain)Exception/', $reply->body) === 1, 'nor a start', $reply->body);
 same(null, $reply->cookie, 'the user keeps the cookie');
-same('3', $site->get($id, 'add', $quick + options(failOpen: true))->body, 'with failOpen the session starts');
+$patient = ['ini' => ['redislock.retry_for' => '3600']] + options(wait: 3600.0, failOpen: true);
+same('3', $site->get($id, 'add', $patient)->body, 'with failOpen the session starts, and does not wait for Redis');
 contains('goes on without a session lock', $site->errors(), 'which is logged');
 $locks->boot();
 $store->kill();
