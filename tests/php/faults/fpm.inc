@@ -45,8 +45,9 @@ final class Fpm
 		file_put_contents("$this->folder/fpm.conf", $configuration);
 		// What php_command() has for the interpreter, the FPM of the same version takes as well.
 		$options = substr($command, strlen(escapeshellarg(PHP_BINARY)));
+		// FPM leaves the process group, so the shell must outlive a signal to that group and end it.
 		$this->process = proc_open(
-			['sh', '-c', 'dir=$1; ' . fpm_binary() . " $options -R -F -p \"\$dir\" -y \"\$dir/fpm.conf\" >>\"\$dir/log\" 2>&1 & read -r word; kill -QUIT \$!; kill -TERM \$!; wait; rm -rf \"\$dir\"", 'keep-fpm', $this->folder],
+			['sh', '-c', 'trap : TERM INT HUP; dir=$1; ' . fpm_binary() . " $options -R -F -p \"\$dir\" -y \"\$dir/fpm.conf\" >>\"\$dir/log\" 2>&1 & read -r word; kill -QUIT \$!; kill -TERM \$!; wait; rm -rf \"\$dir\"", 'keep-fpm', $this->folder],
 			[['pipe', 'r'], ['file', '/dev/null', 'w'], ['file', '/dev/null', 'w']],
 			$this->pipes,
 		) ?: throw new RuntimeException('cannot start php-fpm');
