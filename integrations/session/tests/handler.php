@@ -65,6 +65,15 @@ foreach (['phpredis' => $site, 'files' => $files] as $name => $each) {
 check_burst($site, 'verify off', options(verify: false));
 check_burst($site, 'below maxWaiters', options(maxWaiters: 30));
 
+// A waiter that kept the file's lock would deadlock with a holder that has yet to read.
+$held = $client->lock(session_lock($id = $files->visit()), 100.0);
+$held->acquire(30.0);
+$waiter = $files->send($id, 'add');
+wait_for_waiter($client, $id);
+check(flock(fopen("$files->folder/sess_$id", 'r'), LOCK_EX | LOCK_NB), "a waiter holds no lock of the inner handler");
+$held->release();
+same('2', $files->reply($waiter)->body, 'and opens that handler again');
+
 // The control: without the lock, these pages do lose an update.
 [$finish] = $site->pause($id = $site->visit(), 'add,pause', ['unlocked' => 1]);
 $site->get($id, 'add', ['unlocked' => 1]);
