@@ -10,6 +10,7 @@ require __DIR__ . '/chart.php';
 require __DIR__ . '/batches.php';
 require __DIR__ . '/fibers.php';
 require __DIR__ . '/permits.php';
+require __DIR__ . '/sessions.php';
 
 /** What people write => who does it, by the names of worker.php, the others first => what the tables call them. */
 const SAME_LINES = [
@@ -385,7 +386,7 @@ define('OPTIONS', $options);
 $shared = RedisServer::start();
 putenv("TEST_REDIS_SOCKET=$shared->socket");
 $page = (string) file_get_contents(PAGE);
-foreach (['machine', ...$parts ?: ['network', 'cycle', 'waiting', 'renewal', 'sets', 'fibers', 'quorum', 'cluster']] as $part) {
+foreach (['machine', ...$parts ?: ['network', 'cycle', 'waiting', 'renewal', 'sets', 'fibers', 'quorum', 'cluster', 'sessions']] as $part) {
 	ob_start();
 	$part === 'machine' ? print(head()) : "measure_$part"($options['rounds']);
 	$text = ob_get_flush();
