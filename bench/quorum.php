@@ -1,7 +1,8 @@
 <?php
 
 /*
- * How often a lock changes hands when its waiters are spread over three zones, with one node of a quorum in each.
+ * A quorum with one node in each of three zones: what a free lock and a free set cost, and how often a lock changes
+ * hands when its waiters are spread over the zones.
  *
  *     so=$(scripts/build); php -d extension="$so" bench/quorum.php "$so" [MILLISECONDS [SECONDS]]
  *
@@ -40,6 +41,18 @@ putenv('TEST_PHP_EXTRA_ARGS=-n -d extension=' . escapeshellarg($library));
 $milliseconds = (int) ($argv[2] ?? 30);
 $seconds = (float) ($argv[3] ?? 10);
 $zones = new Zones(Quorum::start(3), $milliseconds);
+$client = new RedisLock\Client($zones->dsns(0), prefix());
+$free = ['lock' => $client->lock('free'), 'set of 100' => $client->locks(array_map(strval(...), range(1, 100)))];
+foreach ($free as $what => $lock) {
+	$times = [];
+	for ($i = 0; $i < 9; $i++) {
+		$begin = hrtime(true);
+		$lock->acquire(30.0) && $lock->release() || throw new RuntimeException("The $what is not free");
+		$times[] = (hrtime(true) - $begin) / 1e6;
+	}
+	sort($times);
+	printf("a free %s, acquired and released: %.2f round trips\n", $what, $times[4] / $milliseconds);
+}
 $grants = [];
 foreach ([3, 90] as $count) {
 	$waiters = [];
