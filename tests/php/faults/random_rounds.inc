@@ -47,14 +47,15 @@ $read = function () use ($history, &$underWay): array {
 };
 /** Makes a call; what ran on the server meanwhile is in $runs. @return mixed what it returned or threw */
 $call = function (callable $make, ?array &$runs) use ($read, $proxy, $is, &$answers) {
-	$sent = $proxy->count();
+	// After two timeouts in a row a connection begins with a probe, which runs nothing.
+	$sent = $proxy->count('* but probes');
 	try {
 		$answer = $make();
 		$answers[is_int($answer) ? 'fence' : json_encode($answer)]++;
 	} catch (RedisLock\FailureException $answer) {
 		$answers[get_class($answer)] = ($answers[get_class($answer)] ?? 0) + 1;
 		// Nothing was sent. The release of something earlier could be: those are not counted as the call's own.
-		$is(!$answer instanceof RedisLock\ConnectionException || $proxy->count() === $sent, 'ConnectionException, and something was sent');
+		$is(!$answer instanceof RedisLock\ConnectionException || $proxy->count('* but probes') === $sent, 'ConnectionException, and something was sent');
 	}
 	$runs = $read();
 	return $answer;

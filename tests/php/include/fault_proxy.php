@@ -526,6 +526,7 @@ final class Proxy
 			$link->commands[] = $command;
 			$this->arrived[$command->name] = ($this->arrived[$command->name] ?? 0) + 1;
 			$this->arrived['*'] = ($this->arrived['*'] ?? 0) + 1;
+			$this->arrived['* but probes'] = $this->arrived['*'] - ($this->arrived['probe'] ?? 0);
 			if ($this->logging) {
 				$this->log[] = ['link' => $link->id, 'name' => $command->name, 'words' => $words];
 			}
