@@ -2,7 +2,9 @@
 #include "rl_call_private.h"
 
 /* A connect that fails after this long counts as an outage. */
-enum { PATIENCE_US = 100 * RL_US_PER_MS };
+enum {
+	PATIENCE_US = 100 * RL_US_PER_MS
+};
 
 static rl_connection *take_from_pool(const rl_call *call)
 {

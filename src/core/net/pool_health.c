@@ -6,7 +6,9 @@
 #include <string.h>
 
 /* One unanswered connection may be a dead path. If a second one is unanswered too, it is the server. */
-enum { STALLED_AT = 2 };
+enum {
+	STALLED_AT = 2
+};
 
 static bool is_unanswered(const entry *each)
 {

@@ -23,7 +23,7 @@ typedef struct contest {
 	rl_ballot recent;  /* of a split vote that is too recent for that */
 	rl_order order;    /* of the next try */
 	int splits;
-	int yields;        /* in a row */
+	int yields;          /* in a row */
 	rl_node_set avoided; /* failed in a split vote: the retries do not wait for them again */
 	rl_node_set late;    /* the same, but they may only be slow: they are asked before the call gives up */
 	rl_node_set asked;   /* since the wait has ended */
