@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Session;
 
 use RedisLock;
+use RedisLock\ConnectionException;
 use RedisLock\FailureException;
 use RedisLock\LockProvider;
 use RedisLock\Mutex;
@@ -20,8 +21,13 @@ final class SessionLock
 {
 	private const MAX_WAITERS = 1000;
 
+	private const RETRY_PAUSE_US = 50_000;
+
 	/** Null also while a request goes on unlocked. */
 	private ?Mutex $lock = null;
+
+	/** Redis has failed since the last acquire(), and failOpen lets the request go on. */
+	private bool $isBypassed = false;
 
 	public function __construct(
 		private readonly LockProvider $client,
@@ -50,6 +56,7 @@ final class SessionLock
 	public function acquire(#[SensitiveParameter] string $id): void
 	{
 		$this->release();
+		$this->isBypassed = false;
 		$name = self::name($id);
 		$lock = $this->client->lock($name, $this->ttl, renewFor: $this->renewFor);
 		try {
@@ -72,11 +79,37 @@ final class SessionLock
 			return true;
 		}
 		try {
-			return $this->lock->renew();
+			return $this->renew($this->lock);
 		} catch (FailureException $failure) {
-			$this->tolerate($failure);
+			// An UncertainException would suggest that the session may have been saved.
+			$message = "The session was not saved: its lock cannot be checked: {$failure->getMessage()}";
+			$this->tolerate($this->failOpen ? $failure : new ConnectionException($message, 0, $failure));
 			return true;
 		}
+	}
+
+	public function isBypassed(): bool
+	{
+		return $this->isBypassed;
+	}
+
+	/**
+	 * Before a logout: a request that has taken the lock over would write the session back after it.
+	 *
+	 * @return bool whether the lock was lost. It is held again then, unless the wait ran out or Redis failed
+	 */
+	public function regain(#[SensitiveParameter] string $id): bool
+	{
+		$wasLost = false;
+		try {
+			$wasLost = $this->lock?->renew() === false;
+			if ($wasLost) {
+				$this->acquire($id);
+			}
+		} catch (FailureException | SessionBusyException) {
+			// The logout happens anyway.
+		}
+		return $wasLost;
 	}
 
 	public function release(): void
@@ -115,6 +148,20 @@ final class SessionLock
 		return 'session:' . hash('sha256', $id);
 	}
 
+	/** A stall that the lease survives must not cost the write. */
+	private function renew(Mutex $lock): bool
+	{
+		for ($end = hrtime(true) + $this->wait * 1e9;; usleep(self::RETRY_PAUSE_US)) {
+			try {
+				return $lock->renew();
+			} catch (FailureException $failure) {
+				if ($this->failOpen || !$lock->isHeld() || hrtime(true) >= $end) {
+					throw $failure;
+				}
+			}
+		}
+	}
+
 	private function waitFor(Mutex $lock, string $name): void
 	{
 		// The permit is returned when this method ends.
@@ -151,6 +198,7 @@ final class SessionLock
 		if (!$this->failOpen) {
 			throw $failure;
 		}
+		$this->isBypassed = true;
 		// Not a warning: an error handler could turn that into the exception that the user has opted out of.
 		error_log("redislock/session: the request goes on without a session lock: {$failure->getMessage()}");
 	}

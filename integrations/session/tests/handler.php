@@ -156,10 +156,31 @@ same(500, $finish()->status, 'at the end of the request, the loss is an error');
 $log = $site->errors();
 contains('Uncaught ' . LOST, $log, 'which PHP logs');
 check(!str_contains($log, $id) && str_contains($log, 'LockingHandler->read('), 'no trace has the id', $log);
-[$finish] = $site->pause($id, 'pause,logout');
+foreach (['logout', 'login'] as $step) {
+	[$finish, , $go] = $site->pause($id = $site->visit(), "pause,$step");
+	$client->forceRelease(session_lock($id));
+	[$finishLater] = $site->pause($id, 'add,pause');
+	$go();
+	wait_for_waiter($client, $id);
+	$finishLater();
+	contains('LostException: The session was destroyed', $finish()->body, "a $step without the lock says so");
+	same('0', $site->get($id, '')->body, 'and counts, although another request had the session open');
+}
+$site->errors();
+
+// Only with verify does a save ask Redis.
+[$finish] = $site->pause($id = $site->visit(), 'add,pause', options(verify: false));
 $client->forceRelease(session_lock($id));
-$finish();
-same('0', $site->get($id, '')->body, 'a logout counts without the lock');
+same('2', $finish()->body, 'without verify, a deleted lock goes unnoticed');
+
+// The save outlasts an outage that the lease survives.
+$redis = $locks->connect();
+[$finish, , $go] = $site->pause($id, 'add,pause');
+$redis->must('ACL', 'SETUSER', 'default', '-@scripting');
+$go();
+wait_until(fn () => $redis->must('ACL', 'LOG') !== [], 'the check has failed', 60.0);
+$redis->must('ACL', 'SETUSER', 'default', '+@all');
+same(['3', '3'], [$finish()->body, $site->get($id, '')->body], 'a save checks again while its lease lasts');
 
 // A worker that stands still beyond its lease.
 foreach ([true, false] as $verify) {
@@ -171,7 +192,6 @@ foreach ([true, false] as $verify) {
 	same('3', $site->get($id, '')->body, 'and has not written');
 }
 
-$redis = $locks->connect();
 $keys = $redis->must('KEYS', '*');
 check($keys !== [] && !str_contains(implode($keys), $id), 'no key has the id');
 $lasting = fn (string $key) => !in_array($redis->must('TTL', $key), [-2, ...range(0, 60)], true);
@@ -205,6 +225,9 @@ $early = new Site('plain', ['session.auto_start' => '1'] + $prepend, workers: 1)
 same(500, $early->get(null, 'add')->status, 'session.auto_start is refused');
 contains('turn session.auto_start off', $early->errors(), 'with the reason');
 
+$fixed = new Site('plain', ['php_admin_value[session.save_handler]' => 'files'] + $ini, workers: 1);
+contains('instead of php_admin_value', $fixed->get(null, 'add')->body, 'a handler that PHP would ignore is refused');
+
 // A reload kills the running requests. The next one waits for one lease, and does not fail.
 [, $pid] = $legacy->pause($id = $legacy->visit(), 'add,pause');
 send_signal((int) explode(' ', strrchr(file_get_contents("/proc/$pid/stat"), ')'))[2], 'USR2');
@@ -214,11 +237,12 @@ same('2', $site->get($id, 'add')->body, 'and the user goes on');
 
 // Outages.
 $site->errors();
-[$finish] = $site->pause($id, 'add,pause');
+wait_until(fn () => !$client->inspect(session_lock($id))['held'], 'the last request has released');
+[$finish] = $site->pause($id, 'add,pause', options(wait: 0.2));
 [$finishOpen] = $site->pause($other = $site->visit(), 'add,pause', options(failOpen: true));
 $locks->kill();
 $quick = ['ini' => ['redislock.retry_for' => '0']];
-check(preg_match('/^RedisLock.(Connection|Uncertain)Exception/', $finish()->body) === 1, 'no write without Redis');
+contains('ConnectionException: The session was not saved', $finish()->body, 'no write without Redis');
 same('2', $finishOpen()->body, 'except with failOpen');
 $reply = $site->get($id, 'add', $quick);
 check(preg_match('/^RedisLock.(Connection|Uncertain)Exception/', $reply->body) === 1, 'nor a start', $reply->body);
@@ -226,8 +250,12 @@ same(null, $reply->cookie, 'the user keeps the cookie');
 $patient = ['ini' => ['redislock.retry_for' => '3600']] + options(wait: 3600.0, failOpen: true);
 same('3', $site->get($id, 'add', $patient)->body, 'with failOpen the session starts, and does not wait for Redis');
 contains('goes on without a session lock', $site->errors(), 'which is logged');
+[$finish] = $site->pause($id, 'pause', $patient);
+$site->get($id, 'add', $patient);
+same(['3', '4'], [$finish()->body, $site->get($id, '', $patient)->body], 'a reader without a lock undoes no update');
 $locks->boot();
 $store->kill();
 $reply = $site->get($id, 'add');
-same([false, null], [is_numeric($reply->body), $reply->cookie], 'a store that is down fails, and logs nobody out');
+check(preg_match('/^\w+Exception: /', $reply->body) === 1, 'a store that is down is an exception', $reply->body);
+same(null, $reply->cookie, 'and logs nobody out');
 finish();

@@ -42,7 +42,7 @@ final class Site
 			'redislock.timeout' => '20', 'redislock.connect_timeout' => '20', 'output_buffering' => '4096',
 		];
 		foreach ($ini as $name => $value) {
-			$pool["php_value[$name]"] = "\"$value\"";
+			$pool[str_starts_with($name, 'php_admin_value') ? $name : "php_value[$name]"] = "\"$value\"";
 			// The polyfill cannot read the settings of a pool.
 			if (!extension_loaded('redislock') && str_starts_with($name, 'redislock.')) {
 				$pool['env[' . strtoupper(strtr($name, '.', '_')) . ']'] = "\"$value\"";
@@ -82,17 +82,18 @@ final class Site
 	/**
 	 * Starts a request and lets it stop at its step "pause".
 	 *
-	 * @return array{Closure(): Reply, int} what lets it finish, and its worker
+	 * @return array{Closure(): Reply, int, Closure} what lets it finish, its worker, and what only lets it go on
 	 */
 	public function pause(?string $id, string $steps, array $query = []): array
 	{
 		$gate = "$this->folder/gate-" . ++$this->gates;
 		$request = $this->send($id, $steps, ['gate' => $gate] + $query);
 		$pid = (int) wait_until(fn () => @file_get_contents($gate) ?: null, 'the request has its session', 60.0);
-		return [function () use ($gate, $request): Reply {
-			unlink($gate);
+		$go = static fn () => @unlink($gate);
+		return [function () use ($go, $request): Reply {
+			$go();
 			return $this->reply($request);
-		}, $pid];
+		}, $pid, $go];
 	}
 
 	/** What PHP has logged since the last call. */
