@@ -31,8 +31,8 @@ final class QuorumCheck implements Check
 		yield Finding::hint(
 			'rolling-restart',
 			null,
-			'a restarted node does not get back the locks it forgot, so a rolling restart can end a lock that is being renewed',
-			'before each further restart, let the jobs finish that began before the last node returned to service: docs/quorum.md',
+			'a restarted node gets a lock back only from its next renewal, so restarts too soon after each other can end it',
+			'before each further restart, wait until the last node is in service and each lock was renewed: docs/quorum.md',
 		);
 		$inService = 0;
 		foreach ($patient->admins as $node) {
