@@ -43,8 +43,8 @@ static inline bool leads_to(const entry *each, const rl_endpoint *server)
 bool rl_pool_is_stalled(const rl_pool *pool, const rl_endpoint *server);
 
 /*
- * A connection broke before it had answered, and after its call had ended. A quorum does not wait for its slowest node,
- * so without this every call would try that node again.
+ * A new connection broke before its first answer, and after its call had ended. A quorum does not wait for its slowest
+ * node, so without this every call would try that node again. One that has worked says nothing about the next.
  */
 void rl_pool_note_late_failure(rl_pool *pool, const rl_endpoint *server);
 
