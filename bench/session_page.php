@@ -5,7 +5,9 @@ declare(strict_types=1);
 use RedisLock\Session\LockingHandler;
 
 foreach ($_GET['ini'] as $name => $value) {
-	ini_set($name, $value);
+	if (ini_set($name, $value) === false) {
+		throw new RuntimeException("PHP has refused the setting $name");
+	}
 }
 if (isset($_GET['verify'])) {
 	foreach (['SessionLock', 'LockingHandler'] as $class) {

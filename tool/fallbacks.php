@@ -7,7 +7,8 @@ declare(strict_types=1);
  */
 
 if (!function_exists('ini_set')) {
-	function ini_set(string $option, string $value): false
+	/** @phpstan-ignore return.unusedType (PHPStan takes this signature for every call, so it is that of PHP) */
+	function ini_set(string $option, string $value): string|false
 	{
 		return false;
 	}
