@@ -89,6 +89,8 @@ function play(
 	$wrong = [];
 	foreach ($workers as $worker) {
 		['output' => $output, 'status' => $status] = $worker->end();
+		// libpq itself prints this if the nemesis cuts a connection while no statement is under way.
+		$output = (string) preg_replace('/^FATAL:  terminating connection due to administrator command$\n?/m', '', $output);
 		$output === '' && $status === 0 || $wrong[] = "worker: it ended with status $status: $output";
 	}
 	$tries = read_tries($files);
