@@ -33,6 +33,21 @@ foreach (['no login' => null, 'callback' => fn () => 'secret'] as $what => $logi
 		$quorum->waitHeld(0, "$what: automatic $i");
 	}
 }
+
+// A node that has stalled before the others owes the answers to the acquires too. They must leave room for the releases.
+$quorum->warmUp($patient);
+$quorum->stop(2);
+$sets = array_map(fn (int $i) => $set($patient, "early $i"), range(1, 4));
+array_map(fn (RedisLock\LockSet $one) => $one->acquire(60.0), $sets);
+$quorum->stop(0, 1);
+$fail(fn () => $set($client, 'early: before')->acquire());
+$fail(fn () => $set($client, 'early: again')->acquire());
+$sets = null;
+$quorum->cont(0, 1, 2);
+wait_until(fn () => $quorum->look(2)->must('KEYS', '*early 4 3*fence*'), 'node 2 has caught up');
+foreach (range(1, 4) as $i) {
+	$quorum->waitHeld(0, "early $i 1");
+}
 done();
 --EXPECT--
-10 checks passed
+12 checks passed
