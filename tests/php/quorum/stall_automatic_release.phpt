@@ -34,7 +34,8 @@ foreach (['no login' => null, 'callback' => fn () => 'secret'] as $what => $logi
 	}
 }
 
-// A node that has stalled before the others owes the answers to the acquires too. They must leave room for the releases.
+// A node that has stalled before the others owes the answers to the acquires too. They must leave room for the
+// releases.
 $quorum->warmUp($patient);
 $quorum->stop(2);
 $sets = array_map(fn (int $i) => $set($patient, "early $i"), range(1, 4));
