@@ -539,6 +539,50 @@ static void a_distant_quorum_node_gets_the_lock_too(void **state)
 	assert_true(is_held(f));
 }
 
+/* Node 2 has a reservation for a copy. The others have confirmed the lock, and their answers are under way. */
+static fixture *begin_repair(void **state)
+{
+	fixture *f = *state;
+
+	assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
+	f->lock.self_renewing = true;
+	begin_kept(state);
+	pass(1 * S);
+	world_redis(2, "DEL lock");
+	world_always(0, RL_SCRIPT_RENEW, (world_plan) {.answer_us = 300 * MS});
+	world_always(1, RL_SCRIPT_RENEW, (world_plan) {.answer_us = 300 * MS});
+	for (int i = 0; i < 1000 && world_count(RL_SCRIPT_QUORUM_COPY) == 0; i++) {
+		pass(20 * MS);
+	}
+	pass(20 * MS);
+	assert_int_equal(world_count(RL_SCRIPT_QUORUM_COPY), 1);
+	assert_string_not_equal(world_holder(2), "nobody");
+	assert_string_not_equal(world_holder(2), "A");
+	return f;
+}
+
+static void a_lock_that_is_released_during_its_repair_gets_no_copy(void **state)
+{
+	fixture *f = begin_repair(state);
+
+	assert_int_equal(release(f), RL_OK);
+	pass(500 * MS);
+	/* The reservation itself would last for two seconds. */
+	assert_string_equal(world_holder(2), "nobody");
+}
+
+static void a_cancelled_repair_leaves_the_grant_of_another(void **state)
+{
+	fixture *f = begin_repair(state);
+
+	/* As if the reservation had ended. */
+	world_redis(2, "SET lock another PX 30000");
+	assert_int_equal(release(f), RL_OK);
+	pass(500 * MS);
+	assert_int_equal(world_count(RL_SCRIPT_QUORUM_COPY), 2);
+	assert_string_equal(world_holder(2), "another");
+}
+
 static void a_lease_without_a_majority_holds_back_no_other(void **state)
 {
 	fixture *f = *state;
@@ -584,6 +628,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_lease_follows_a_failover, begin_sentinels, end_kept),
 		cmocka_unit_test_setup_teardown(released_locks_do_not_pile_up, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_distant_quorum_node_gets_the_lock_too, begin_quorum, end_kept),
+		cmocka_unit_test_setup_teardown(a_lock_that_is_released_during_its_repair_gets_no_copy, begin_quorum, end_kept),
+		cmocka_unit_test_setup_teardown(a_cancelled_repair_leaves_the_grant_of_another, begin_quorum, end_kept),
 		cmocka_unit_test_setup_teardown(a_lease_without_a_majority_holds_back_no_other, begin_quorum, end_kept),
 	};
 

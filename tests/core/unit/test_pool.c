@@ -333,6 +333,23 @@ static void a_parked_connection_ends_with_the_server(void **state)
 	assert_int_equal(rl_pool_count(f->pool), 1);
 }
 
+/* A release behind it would run as another user, or in another database. */
+static void a_parked_connection_is_found_only_for_an_equal_endpoint(void **state)
+{
+	fixture *f = *state;
+	rl_endpoint *other = other_user(f, 1);
+	rl_connection *own = take_new(f, f->endpoint), *foreign = take_new(f, other);
+
+	send_plain(own, "A");
+	rl_pool_park(f->pool, own);
+	assert_null(rl_pool_last_parked(f->pool, other));
+	send_plain(foreign, "A");
+	rl_pool_park(f->pool, foreign);
+	assert_ptr_equal(rl_pool_last_parked(f->pool, f->endpoint), own);
+	assert_ptr_equal(rl_pool_last_parked(f->pool, other), foreign);
+	rl_endpoint_release(other);
+}
+
 static void so_many_are_parked(void **state)
 {
 	fixture *f = *state;
@@ -521,6 +538,7 @@ int main(void)
 		TEST(one_that_is_unused_for_long_is_closed),
 		TEST(a_parked_connection_waits_for_its_answers),
 		TEST(a_parked_connection_ends_with_the_server),
+		TEST(a_parked_connection_is_found_only_for_an_equal_endpoint),
 		TEST(so_many_are_parked),
 		TEST(a_dropped_connection_is_closed),
 		TEST(the_end_of_a_request),

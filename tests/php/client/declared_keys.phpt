@@ -38,6 +38,18 @@ foreach ([['job', null], ['job', 'import'], ['user:{a}', 'import']] as [$name, $
 	}
 }
 
+// The details move between the key of the lock and that of the permit.
+$lock = $client->lock('turning', 60.0, label: 'import');
+check($lock->acquire() > 0, 'a writer');
+$monitor->used();
+foreach (['downgrade', 'upgrade'] as $turn) {
+	check($lock->$turn() > 0, "$turn: done");
+	$used = $monitor->used();
+	same([], $used['undeclared'], "$turn: every key is declared");
+	same([], array_diff(['details', 'details.*'], $used['declared']), "$turn: also both keys of the details");
+}
+$lock->release();
+
 // The ACL allows every key but the details.
 $redis = $server->connect();
 $keys = array_map(fn (string $kind) => "~{test:*}:redislock:$kind", ['fence', 'wa*', 'holders', 'queue', 'deadlines']);
@@ -53,4 +65,4 @@ foreach (['lock', 'set', 'reader', 'semaphore'] as $kind) {
 }
 done();
 --EXPECT--
-68 checks passed
+75 checks passed
