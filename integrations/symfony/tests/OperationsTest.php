@@ -200,6 +200,27 @@ final class OperationsTest extends TestCase
 		}
 	}
 
+	/** A refused commit has rolled back already, so one rollback is left out. That must not hit the next one. */
+	public function testATransactionAfterARefusedCommitCanRollBack(): void
+	{
+		$this->pdo->exec('DELETE FROM stop_notes');
+		$seen = [];
+		$this->listen(WorkerMessageFailedEvent::class, function (WorkerMessageFailedEvent $event) use (&$seen): void {
+			$seen[] = str_contains((string) $event->getThrowable(), 'Rolled back instead of committing');
+			$this->db->beginTransaction();
+			$this->note();
+			$this->db->rollBack();
+			$seen[] = $this->db->fetchOne('SELECT count(*) FROM stop_notes');
+		});
+		$this->app->queue(function (MessageLock $lock) use (&$seen): void {
+			if ($seen === []) {
+				$this->db->transactional(fn () => [$this->note(), $this->lose($lock)]);
+			}
+		}, new LockStamp('task'));
+		$this->app->work();
+		$this->assertSame([true, 0], $seen);
+	}
+
 	public function testAnInMemoryDatabaseSurvivesAStop(): void
 	{
 		$memory = $this->app->get('doctrine.dbal.memory_connection');
