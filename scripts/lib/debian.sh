@@ -63,16 +63,20 @@ mirror() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'O
 
 # from_debian RELEASE FOLDER WHAT...: runs `apt-get WHAT...` in FOLDER, for binary and source packages of that release, with
 # an apt of its own, so that the machine stays as it is. Fails if this is no Debian or the mirror does not have it.
+# A package for arm64 is NAME:arm64.
 from_debian() {
-	local release=$1 folder=$2 apt=$2/apt uri status=0
+	local release=$1 folder=$2 apt=$2/apt kind=deb uri status=0
 	shift 2
+	# Each index takes seconds to read.
+	[ "$1" != source ] || kind=deb-src
 	uri=$(mirror)
 	[ -n "$uri" ] || return 1
 	mkdir -p "$apt/lists/partial" "$apt/cache/archives/partial"
-	printf "%s [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $uri $release main\n" deb deb-src >"$apt/sources.list"
+	printf "%s [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $uri $release main\n" $kind >"$apt/sources.list"
 	local -a options=(-q -o "Dir::Etc::sourcelist=$apt/sources.list" -o Dir::Etc::sourceparts=/dev/null
 		-o "Dir::State::lists=$apt/lists" -o "Dir::Cache=$apt/cache" -o APT::Sandbox::User=root
 		-o Acquire::Languages=none -o Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false)
+	[[ $* != *:arm64* ]] || options+=(-o APT::Architectures::=arm64)
 	apt-get "${options[@]}" update && env -C "$folder" apt-get "${options[@]}" "$@" || status=1
 	rm -rf "$apt"
 	return $status
