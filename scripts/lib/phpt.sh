@@ -1,4 +1,4 @@
-# Sourced by scripts/test: the PHPT suite, run by PHP's own run-tests.php.
+# Sourced by scripts/test and scripts/matrix: the PHPT suite, run by PHP's own run-tests.php.
 # shellcheck shell=bash
 
 # The extensions that some tests need and that this PHP has as files. `make test` would not find them, because it
@@ -22,6 +22,8 @@ php_options() {
 variant_options() {
 	# What PCRE compiles reads past the end of a string, harmlessly.
 	[ "$1" != valgrind ] || printf '%s\n' -d pcre.jit=0
+	# An emulator translates code when it first runs. For OpenSSL that can take longer than the default timeouts.
+	[ "$1" != arm64 ] || printf '%s\n' -d redislock.timeout=30 -d redislock.connect_timeout=30
 	# phpredis, which needs igbinary before it.
 	[ "$1" != polyfill ] || printf '%s\n' -d "extension=$build_root/laravel/ext/redis.so"
 	[ "$1" = jit ] || return 0
@@ -55,6 +57,8 @@ run_phpt() {
 	mkdir "$copy/src" && cp -R "$root/src/lua" "$copy/src"
 	[ "$variant" != polyfill ] || use_polyfill "$copy"
 	mapfile -t options < <(php_options "$so")
+	# That PHP has other files than this machine's.
+	[ "$variant" != arm64 ] || options=(-n -d "extension=$so" -d extension=posix)
 	mapfile -t -O ${#options[@]} options < <(variant_options "$variant")
 	mapfile -t tests < <(cd "$copy" && find tests -name '*.phpt' | sort)
 	local chosen=()
@@ -70,6 +74,7 @@ run_phpt() {
 			valgrind:tests/php/objects/* | valgrind:tests/php/secrets/* | valgrind:tests/php/synchronized/*) ;;
 			valgrind:tests/php/tls/mistaken.phpt | valgrind:tests/php/ownership/renew.phpt) ;;
 			valgrind:*) continue ;;
+			arm64:*) is_arm64_test "$file" || continue ;;
 		esac
 		! wanted "$label: ${file#tests/php/}" || chosen+=("$copy/$file")
 	done
