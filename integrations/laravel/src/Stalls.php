@@ -28,6 +28,9 @@ final class Stalls
 	/** Its limit, for a connection that has none. */
 	private const RELEASE_MAX = 300.0;
 
+	/** Seconds before the job's timeout at which it ends: enough for the last call, and one for each of two more locks. */
+	private const BEFORE_JOB_TIMEOUT = 6.0;
+
 	/** The extension's default timeout: a call has stalled for at least this long when it fails. */
 	private const TIMEOUT = 1.0;
 
@@ -79,6 +82,7 @@ final class Stalls
 	{
 		$patience = $this->source->stallTimeout();
 		$patience = ($this->afterWork ? min($patience, self::RELEASE_MAX) : $patience) - self::TIMEOUT;
+		$most = $this->afterWork ? self::untilJobTimeout() - self::BEFORE_JOB_TIMEOUT : INF;
 		$failingSince = self::now();
 		$took = INF;
 		$mayHaveRun = false;
@@ -87,7 +91,7 @@ final class Stalls
 				self::isStall($failure, $took) ? $patience : 0.0,
 				$this->afterWork && self::mayPass($failure) ? self::RELEASE_MIN : 0.0,
 			);
-			if (self::now() - $failingSince >= $limit) {
+			if (self::now() - $failingSince >= min($limit, $most)) {
 				throw $failure;
 			}
 			$mayHaveRun = $mayHaveRun || self::mayHaveRun($failure);
@@ -187,6 +191,17 @@ final class Stalls
 	private static function mayHaveRun(FailureException $failure): bool
 	{
 		return !$failure instanceof ConnectionException && !$failure instanceof ServerException;
+	}
+
+	/** A worker kills itself at its alarm, and the finished job would run again. Only cancelling an alarm tells its time. */
+	private static function untilJobTimeout(): float
+	{
+		$seconds = function_exists('pcntl_alarm') ? pcntl_alarm(0) : 0;
+		if ($seconds === 0) {
+			return INF;
+		}
+		pcntl_alarm($seconds);
+		return $seconds;
 	}
 
 	private static function now(): float
