@@ -60,12 +60,12 @@ final class Skeleton
 	/** Writes the file that a block begins with, or runs its commands. */
 	public function follow(string $code): void
 	{
-		if (preg_match('~^(?:<\?php\n)?(?://|#) (\.?\w\S*)\n~', $code, $name)) {
+		if (preg_match('~^(?:<\?php\s)?(?://|#) (\.?\w\S*)\n~', $code, $name)) {
 			$this->write($name[1], $code);
 			return;
 		}
 		// What runs until it is stopped is for another terminal.
-		[$commands, $worker] = preg_match('~^(.*?)(bin/console messenger:consume .*\n)$~s', $code, $match) ? [$match[1], $match[2]] : [$code, null];
+		[$commands, $worker] = preg_match('~^(.*?)(bin/console messenger:consume async -vv\n)$~s', $code, $match) ? [$match[1], $match[2]] : [$code, null];
 		$this->run($commands);
 		if ($worker !== null) {
 			$this->workers[] = new Worker(['env', '-C', $this->place, ...$this->environment(), 'setpriv', '--pdeathsig', 'KILL', 'sh', '-c', "exec $worker"], $this->folder);
