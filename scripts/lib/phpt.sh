@@ -64,6 +64,7 @@ run_phpt() {
 	local chosen=()
 	for file in "${tests[@]}"; do
 		[[ $file != tests/php/deployments/* || -n ${TEST_DEPLOYMENTS:-} ]] || continue
+		[[ -z ${TEST_WITHOUT:-} || ! $file =~ $TEST_WITHOUT ]] || continue
 		# The tool is PHP, and a test of it is a process after another, each slow to start under the sanitizers.
 		case $variant:$file in
 			asan:tests/php/tool/*) continue ;;
