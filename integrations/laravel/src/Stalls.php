@@ -28,9 +28,6 @@ final class Stalls
 	/** Its limit, for a connection that has none. */
 	private const RELEASE_MAX = 300.0;
 
-	/** Seconds before the job's timeout at which it ends: enough for the last call, and one for each of two more locks. */
-	private const BEFORE_JOB_TIMEOUT = 6.0;
-
 	/** The extension's default timeout: a call has stalled for at least this long when it fails. */
 	private const TIMEOUT = 1.0;
 
@@ -80,18 +77,25 @@ final class Stalls
 	 */
 	public function retry(FailureException $failure, Closure $call): mixed
 	{
-		$patience = $this->source->stallTimeout();
-		$patience = ($this->afterWork ? min($patience, self::RELEASE_MAX) : $patience) - self::TIMEOUT;
-		$most = $this->afterWork ? self::untilJobTimeout() - self::BEFORE_JOB_TIMEOUT : INF;
+		$stallTimeout = $this->source->stallTimeout();
+		$patience = ($this->afterWork ? min($stallTimeout, self::RELEASE_MAX) : $stallTimeout) - self::TIMEOUT;
+		$jobTimeout = $this->afterWork ? self::untilJobTimeout() : INF;
 		$failingSince = self::now();
 		$took = INF;
 		$mayHaveRun = false;
 		while (true) {
+			$isStall = self::isStall($failure, $took);
 			$limit = max(
-				self::isStall($failure, $took) ? $patience : 0.0,
+				$isStall ? $patience : 0.0,
 				$this->afterWork && self::mayPass($failure) ? self::RELEASE_MIN : 0.0,
 			);
-			if (self::now() - $failingSince >= min($limit, $most)) {
+			if ($jobTimeout < INF) {
+				// In a stall, leave time for this release and two more. With a timeout of the user's own, a single
+				// call may take all that is left.
+				$calls = $isStall ? ($stallTimeout > 0 ? 3 : INF) : 1;
+				$limit = min($limit, $jobTimeout - $calls * 2 * self::TIMEOUT);
+			}
+			if (self::now() - $failingSince >= $limit) {
 				throw $failure;
 			}
 			$mayHaveRun = $mayHaveRun || self::mayHaveRun($failure);

@@ -7,6 +7,8 @@ namespace RedisLock\Laravel\Tests;
 use App\Jobs\StallingJob;
 use Illuminate\Support\Facades\DB;
 use PHPUnit\Framework\Attributes\Group;
+use RedisLock\ConnectionException;
+use RedisLock\Laravel\Stalls;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 use RedisServer;
@@ -44,11 +46,37 @@ final class StallTimeoutTest extends QueueTestCase
 		$this->assertStringContainsString('has timed out', DB::table('failed_jobs')->value('exception'));
 	}
 
-	private function stall(array $locks, array $steps): Process
+	public function testALongTimeoutOfRedislockLeavesNoTimeForARetry(): void
+	{
+		$worker = $this->stall(['fenced'], ['stall'], 22, '?timeout=7');
+		$this->assertHeard('done', 'a');
+		$this->assertSame(0, $worker->wait(), $worker->output());
+		$this->assertSame([0, 0], [$this->jobsInQueue(), DB::table('failed_jobs')->count()]);
+	}
+
+	public function testAQuickFailureIsRetriedCloseToTheTimeout(): void
+	{
+		$calls = 0;
+		pcntl_signal(SIGALRM, SIG_IGN);
+		pcntl_alarm(6);
+		try {
+			$result = (new Stalls($this->store(), afterWork: true))->call(function () use (&$calls) {
+				return ++$calls < 3 ? throw new ConnectionException('Connection refused') : 'released';
+			});
+			$this->assertSame('released', $result);
+			$this->assertGreaterThan(0, pcntl_alarm(0));
+		} finally {
+			pcntl_alarm(0);
+			pcntl_signal(SIGALRM, SIG_DFL);
+		}
+	}
+
+	private function stall(array $locks, array $steps, int $timeout = 14, string $dsnOptions = ''): Process
 	{
 		$this->server = RedisServer::start(tcp: true);
 		$job = new StallingJob('a', [$steps]);
-		[$job->port, $job->locks] = [$this->server->port, $locks];
+		[$job->port, $job->dsnOptions] = [$this->server->port, $dsnOptions];
+		[$job->locks, $job->timeout] = [$locks, $timeout];
 		dispatch($job);
 		$worker = $this->worker('--stop-when-empty');
 		$this->assertHeard('begun', 'a');

@@ -21,12 +21,14 @@ final class StallingJob implements ShouldQueue
 
 	public int $port;
 
+	public string $dsnOptions = '';
+
 	/** @var list<string> fenced, overlap or callback */
 	public array $locks = [];
 
 	public function middleware(): array
 	{
-		config(['cache.stores.redislock.servers' => "redis://127.0.0.1:$this->port"]);
+		config(['cache.stores.redislock.servers' => "redis://127.0.0.1:$this->port$this->dsnOptions"]);
 		app()->forgetInstance('cache.store');
 		Cache::forgetDriver('redislock');
 		$middleware = ['fenced' => new Fenced('a'), 'overlap' => new WithoutOverlapping('b')];
