@@ -84,6 +84,9 @@ part_arm64() {
 		return
 	fi
 	build_for_arm64 "$cached" || { fail "arm64: it does not build"; return; }
+	need_to_run
+	need openssl command -v openssl
+	install_missing
 	check "arm64: PHP is for aarch64" php_is_aarch64 "$cached/php"
 	for name in "${arm64_tests[@]}"; do
 		[ -f "$root/tests/php/$name.phpt" ] || fail "arm64: the list of tests" "there is no $name"

@@ -10,7 +10,8 @@ start_lane() {
 }
 
 run_in_lane() {
-	trap end_child EXIT
+	# An interrupt can reach a lane twice: through its process group, and from stop_lanes.
+	trap 'trap "" TERM HUP; end_child' EXIT
 	trap 'exit 143' TERM HUP
 	work=$work/lane-$1
 	results=$work/results.tsv
