@@ -90,7 +90,7 @@ function measure_sets(): void
 				$row = [$name, (string) $count];
 				foreach ([$set->acquire(...), $set->renew(...), $set->release(...)] as $call) {
 					$call() ?: throw new LogicException('the set was not free');
-					// A quorum's call returns with the majority. The last node's answer must not count for the next call.
+					// A quorum returns with the majority. The last answer must not count for the next call.
 					usleep(intdiv(4 * $delay, 1000));
 					$row[] = (string) $network->ask('count')[1];
 				}
