@@ -24,7 +24,7 @@ abstract class LaravelConnection extends RedisManager
 	private const OPT_PREFIX = 2;
 
 	/**
-	 * It sends no command.
+	 * Every lock calls this. It sends no command.
 	 *
 	 * @return array{mixed, mixed, array<string, mixed>|null} the manager's client and configuration, and what the
 	 *         connection says about itself, or null if Laravel has not made it
@@ -38,21 +38,6 @@ abstract class LaravelConnection extends RedisManager
 		}
 		$connection = $redis->connections[$name] ?? null;
 		return [$redis->driver, $config, $connection === null ? null : self::describe($connection->client())];
-	}
-
-	/**
-	 * Whether state() would give this. Every lock asks, so the usual case builds no array.
-	 *
-	 * @param array{mixed, mixed, array<string, mixed>|null}|null $state
-	 */
-	public static function hasState(Factory $redis, string $name, ?array $state): bool
-	{
-		if ($state === null || !$redis instanceof RedisManager || !isset($redis->config[$name])) {
-			return self::state($redis, $name) === $state;
-		}
-		$connection = $redis->connections[$name] ?? null;
-		return $redis->config === $state[1] && $redis->driver === $state[0]
-			&& $state[2] === ($connection === null ? null : self::describe($connection->client()));
 	}
 
 	/** The connection, if Laravel has made it. */
