@@ -27,8 +27,8 @@ finish_lanes() {
 		theirs=$work/lane-$name/results.tsv
 		wait "${lane_pid[$name]}" || fail "the lane $name" "exit status $?"
 		unset "lane_pid[$name]"
-		cat "$theirs" >>"$results"
-		[ ! -f "$theirs.output" ] || cat "$theirs.output" >>"$results.output"
+		# A lane may have had no test to run.
+		[ ! -s "$theirs" ] || merge_results "$name" "$theirs"
 	done
 }
 
