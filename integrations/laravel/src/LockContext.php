@@ -13,9 +13,13 @@ use RedisLock\Client;
  */
 final class LockContext
 {
-	/** @param float $forever the lease, in seconds, of a lock that was given none */
+	/**
+	 * @param array<mixed>|null $state for which the client was made, see LockConnection::state()
+	 * @param float $forever the lease, in seconds, of a lock that was given none
+	 */
 	public function __construct(
 		public readonly Client $client,
+		public readonly ?array $state,
 		public readonly string $cachePrefix,
 		public readonly LockConnection $connection,
 		public readonly UniqueJobs $uniqueJobs,

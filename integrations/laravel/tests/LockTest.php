@@ -12,6 +12,7 @@ use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Support\Facades\Cache;
 use InvalidArgumentException;
 use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
@@ -48,6 +49,35 @@ final class LockTest extends ApplicationTestCase
 			}
 		}
 		$this->assertTrue(Cache::lock('a', 10)->get());
+	}
+
+	/** get() has a shorter way for a closure. */
+	#[TestWith(['get', []])]
+	#[TestWith(['block', [0]])]
+	public function testTheLockDuringItsCallback(string $method, array $wait): void
+	{
+		$lock = Cache::lock('a', 10);
+		$lock->$method(...$wait, callback: function () use ($lock): void {
+			$this->assertSame((int) $this->redis()->get("{{$this->key('a')}}:redislock:fence"), $lock->fence());
+			$this->assertTrue($lock->isOwnedByCurrentProcess());
+			$this->assertFalse($lock->get(fn () => $this->fail('got it twice')));
+			$this->assertSame($this->redis()->get($this->key('a')), $lock->owner());
+			$this->assertTrue($lock->refresh(100));
+			$this->assertGreaterThan(10, $this->redis()->ttl($this->key('a')));
+		});
+		$this->assertFalse($this->redis()->get($this->key('a')));
+
+		$lock = Cache::lock('a', 10);
+		$owner = $lock->owner();
+		$this->assertSame($owner, $lock->$method(...$wait, callback: fn () => $this->redis()->get($this->key('a'))));
+	}
+
+	public function testALockThatWasRefusedCanStillReleaseByItsOwner(): void
+	{
+		$lock = Cache::lock('a', 10);
+		$this->assertTrue(Cache::lock('a', 10, $lock->owner())->get());
+		$this->assertFalse($lock->get(fn () => $this->fail('called without the lock')));
+		$this->assertTrue($lock->release());
 	}
 
 	/** @return array<string, array{\Closure(callable): mixed, string}> */
