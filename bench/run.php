@@ -166,6 +166,9 @@ function measure_network(): void
 	$servers = [RedisServer::start(tcp: true), $with_tls('no'), $with_tls('yes')];
 	$options = '?' . http_build_query(['cafile' => $ca->file] + $ca->issue('DNS:worker')->options());
 	$lines = OPTIONS['peers'] ? SAME_LINES : ['PHP: acquire and release' => ['redislock' => 'redislock']];
+	if (OPTIONS['peers']) {
+		$lines[array_key_first($lines)]['Laravel, connected'] = "redislock, Laravel's Redis in use";
+	}
 	$libraries = array_keys(array_merge(...array_values($lines)));
 	$lines['A new TLS connection'] = ['whole' => 'a whole handshake', 'resumed' => 'redislock, which resumes a session'];
 	$rows = [['what you write', 'with', 'same machine', '1 ms away', '5 ms away']];
@@ -175,7 +178,11 @@ function measure_network(): void
 			$ports = far_away(array_map(static fn (int $port) => "tcp://127.0.0.1:$port", $ports), $ms, $network);
 		}
 		$cycles = (int) (1000 / (1 + 30 * $ms));
-		$seconds = race(workers($libraries, ["redis://127.0.0.1:$ports[0]"]), $cycles, $servers);
+		// One process can be 3 % slower than its twin for all its life, which shows only where no network hides it.
+		$seconds = array_merge_recursive(...array_map(
+			static fn () => race(workers($libraries, ["redis://127.0.0.1:$ports[0]"]), $cycles, $servers),
+			range(1, $ms === 0 && OPTIONS['peers'] ? 7 : 1),
+		));
 		$tls = race([
 			'open' => worker('redislock', ["rediss://127.0.0.1:$ports[1]$options"]),
 			'whole' => worker('redislock, new connection', ["rediss://127.0.0.1:$ports[1]$options", $servers[0]->dsn()]),

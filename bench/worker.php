@@ -103,7 +103,9 @@ function library(string $name, array $dsns): array
 		case 'Laravel':
 		case 'Laravel with redislock':
 		case 'Laravel, unconfirmed':
+		case 'Laravel, connected':
 			laravel($name === 'Laravel' ? 'redis' : 'redislock', $dsns[0], $name !== 'Laravel, unconfirmed');
+			$name === 'Laravel, connected' && \Illuminate\Support\Facades\Redis::ping();
 			return [static fn () => \Illuminate\Support\Facades\Cache::lock('job', LEASE)->get(static fn () => true)];
 		case 'Laravel, waiting':
 			laravel('redis', $dsns[0]);
