@@ -96,7 +96,7 @@ final class RedisDsn
 	private static function timeout(mixed $value): ?string
 	{
 		try {
-			$seconds = is_numeric($value) ? (float) $value : Duration::seconds($value, 'timeout');
+			$seconds = is_numeric($value ?? 0) ? (float) $value : Duration::seconds($value, 'timeout');
 		} catch (InvalidArgumentException) {
 			// The extension refuses it, and knows what a message may quote.
 			return is_string($value) ? $value : '?';
