@@ -24,7 +24,7 @@ abstract class LaravelConnection extends RedisManager
 	private const OPT_PREFIX = 2;
 
 	/**
-	 * Every lock calls this. It sends no command.
+	 * Every lock calls this. It sends no command, but phpredis reopens a connection that was closed on purpose.
 	 *
 	 * @return array{mixed, mixed, array<string, mixed>|null} the manager's client and configuration, and what the
 	 *         connection says about itself, or null if Laravel has not made it
@@ -46,7 +46,7 @@ abstract class LaravelConnection extends RedisManager
 		return $redis instanceof RedisManager ? $redis->connections[$name] ?? null : null;
 	}
 
-	/** @return array<string, mixed> in the terms of config/database.php; empty if phpredis has lost its connection */
+	/** @return array<string, mixed> in the terms of config/database.php; after an outage, only the prefix */
 	private static function describe(mixed $client): array
 	{
 		if ($client instanceof ClientInterface) {
@@ -62,9 +62,10 @@ abstract class LaravelConnection extends RedisManager
 		}
 		try {
 			/** @var \Redis $client or Relay, which has the same methods */
+			$prefix = (string) $client->getOption(self::OPT_PREFIX);
 			$host = $client->getHost();
-			return !$host ? [] : [
-				'prefix' => (string) $client->getOption(self::OPT_PREFIX),
+			return !$host ? ['prefix' => $prefix] : [
+				'prefix' => $prefix,
 				'host' => $host,
 				'port' => $client->getPort(),
 				'database' => $client->getDbNum(),

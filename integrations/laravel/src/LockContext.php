@@ -14,7 +14,7 @@ use RedisLock\Client;
 final class LockContext
 {
 	/**
-	 * @param array<mixed>|null $state for which the client was made, see LockConnection::state()
+	 * @param array<mixed>|null $state LockConnection::$state when the client was made
 	 * @param float $forever the lease, in seconds, of a lock that was given none
 	 */
 	public function __construct(

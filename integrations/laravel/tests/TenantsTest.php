@@ -8,8 +8,12 @@ use Illuminate\Cache\CacheManager;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\Redis;
 use PHPUnit\Framework\Attributes\DataProvider;
+use RedisException;
 use RedisLock\Laravel\CacheDriver;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
+use RedisServer;
+
+require_once __DIR__ . '/../../../tests/php/include/server.inc';
 
 /** The ways in which packages switch tenants. Laravel's driver says where each tenant's lock belongs. */
 final class TenantsTest extends ApplicationTestCase
@@ -63,6 +67,37 @@ final class TenantsTest extends ApplicationTestCase
 		$this->assertFalse($take('stock'));
 		$switch(5);
 		$this->assertSame([true, false], [$take('stock'), $take('redislock')]);
+	}
+
+	public function testTheTenantAfterAnOutage(): void
+	{
+		$server = RedisServer::start(tcp: true);
+		config(['database.redis.default' => ['host' => '127.0.0.1', 'port' => $server->port]]);
+		$this->app->forgetInstance('redis');
+		Cache::forgetDriver('redislock');
+		$client = Redis::client();
+		$switch = static fn (int $id) => $client->setOption(\Redis::OPT_PREFIX, "$id:") && $client->select($id);
+		$keysIn = fn (int $database) => Cache::lock('a', 100)->get(function () use ($server, $database) {
+			return tap($server->connect())->must('SELECT', (string) $database)->must('KEYS', '*:a');
+		});
+
+		$this->assertCount(1, $keysIn(0));
+		// A lock with an owner takes another way through the store than a plain one.
+		$switch(5);
+		$this->assertTrue(Cache::lock('b', 100, 'owner')->get());
+		$this->assertSame(["5:$this->id:a"], $keysIn(5));
+		$switch(6);
+		$this->assertTrue(Cache::lock('b', 100, 'owner')->get());
+		$switch(5);
+		$this->assertSame(["5:$this->id:a"], $keysIn(5));
+
+		$server->kill();
+		$this->assertThrows(fn () => $client->ping(), RedisException::class);
+		$server->boot();
+		$this->assertFalse($client->getHost(), 'phpredis has given up');
+		$this->assertSame(["5:$this->id:a"], $keysIn(5));
+		$client->setOption(\Redis::OPT_PREFIX, '7:');
+		$this->assertSame(["7:$this->id:a"], $keysIn(5));
 	}
 
 	#[DataProvider('clients')]
