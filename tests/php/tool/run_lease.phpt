@@ -91,6 +91,13 @@ same(79, $end['status'], 'killed');
 wait_until(fn () => !is_dir("/proc/$grandchild") || str_contains((string) @file_get_contents("/proc/$grandchild/stat"), ') Z '), 'its children too');
 check(str_contains($end['err'], 'SIGKILL'), 'and said', err: $end['err']);
 
+// A deadline may have passed by the time that run begins to wait for it.
+$tool = new Tool(['run', '--wait', '30', '--ttl', '2', '--kill-after', '0.000001', 'due', '--', 'sh', '-c', 'trap "" TERM; echo ready; sleep 60']);
+$tool->line();
+client()->forceRelease('due');
+$end = $tool->end();
+check($end['status'] === 79 && str_contains($end['err'], 'SIGKILL'), 'a wait of no time', end: $end);
+
 // Another signal.
 $tool = new Tool(['run', '--wait', '30', '--ttl', '2', '--signal', 'usr1', 'signal', '--', 'sh', '-c', 'trap "echo usr1; exit 0" USR1; echo ready; for i in $(seq 1200); do sleep 0.05; done']);
 $tool->line();
@@ -107,4 +114,4 @@ $tool->signal('CONT');
 same(79, $tool->end()['status'], 'a command that ended well after its lease did not end well');
 done();
 --EXPECT--
-26 checks passed
+27 checks passed

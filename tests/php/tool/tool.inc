@@ -82,7 +82,7 @@ final class Tool
 		while (!str_contains($seen, $text)) {
 			$part = fread($this->pipes[$pipe], 8192);
 			if ($part === false || $part === '') {
-				throw new RuntimeException("the tool ended before it said \"$text\"; it said: $seen");
+				throw new RuntimeException("the tool ended before it said \"$text\"; it said: $seen\n" . show($this->end()));
 			}
 			$seen .= $part;
 		}
