@@ -54,13 +54,18 @@ end_group() {
 # mentions a timeout. That would hide a race, and there is no option against it.
 without_retries() { sed 's/\$retried = true;//; s/goto retry;//'; }
 
-# recorded FILE COMMAND...: what it says is in FILE.log then, and FILE.status has its exit status and how many seconds it
-# took. For side_by_side, whose commands cannot say how they ended.
+# processor_seconds PID: what that shell's children have used, of those that have ended.
+processor_seconds() {
+	awk -v ticks="$(getconf CLK_TCK)" '{ sub(/.*\) /, ""); printf "%d\n", ($14 + $15) / ticks }' "/proc/$1/stat"
+}
+
+# recorded FILE COMMAND...: what it says is in FILE.log then, and FILE.status has its exit status, how many seconds it
+# took, and how many of the processors. For side_by_side, whose commands cannot say how they ended.
 recorded() {
-	local file=$1 begin=$SECONDS status=0
+	local file=$1 begin=$SECONDS status=0 shell=$BASHPID
 	shift
 	"$@" >"$file.log" 2>&1 || status=$?
-	echo "$status $((SECONDS - begin))" >"$file.status"
+	echo "$status $((SECONDS - begin)) $(processor_seconds "$shell")" >"$file.status"
 }
 
 # side_by_side MOST COMMAND ARGUMENT...: COMMAND with each ARGUMENT, so many of them at once. For run_child, which ends them

@@ -94,10 +94,10 @@ run_phpt() {
 	fi
 	# -x is PHP's own way to leave out what is slow: such a test says so in --SKIPIF--, see tests/php/include/skipif_slow.inc.
 	[ -z "${quick:-}" ] || options+=(-x)
-	one_test_at_a_time | without_retries >"$work/run-tests.php"
+	one_test_at_a_time | without_retries | with_times >"$work/run-tests.php"
 	# A test that is interrupted cannot clean up; what it has made goes with $work. A short name: sockets have few bytes for it.
 	mkdir -p "$work/t"
-	local runner=(env TMPDIR="$work/t" "$(php_binary)" -n "$work/run-tests.php" -q -p "$php" "${options[@]}" --set-timeout "$limit"
+	local runner=(env TMPDIR="$work/t" TEST_TIMES="$copy/times" "$(php_binary)" -n "$work/run-tests.php" -q -p "$php" "${options[@]}" --set-timeout "$limit"
 		--show-diff --no-color --no-progress -g FAIL,SKIP,BORK,WARN,LEAK,XFAIL,XLEAK)
 	# Tests mostly wait for processes and servers, so more of them than processors.
 	run_child announcing_failures "$label" "${runner[@]}" -j"${TEST_JOBS:-$(($(nproc) * 4))}" -W "$work/phpt.tsv" \
@@ -125,6 +125,26 @@ slow_first() {
 # PHP's run-tests.php, but for one thing: it gives 33 tests at once to each of its workers, and in the end most of them have
 # nothing to do while the last one still has a folder of slow tests. Here each gets one, and comes back for another.
 one_test_at_a_time() { sed 's/count(\$files) <=\{0,1\} \$batchSize/count($files) < 1/' "$build_root/default/run-tests.php"; }
+
+# with_times: filters run-tests.php, so that it appends each test's seconds, its processor seconds and its name to TEST_TIMES.
+with_times() {
+	sed 's/\$result = run_test(/$result = run_timed_test(/'
+	cat <<-'PHP'
+		function run_timed_test(string $php, $file, array $env): string
+		{
+			$now = function (): array {
+				$used = getrusage(1);
+				$microseconds = $used['ru_utime.tv_usec'] + $used['ru_stime.tv_usec'];
+				return [hrtime(true) / 1e9, $used['ru_utime.tv_sec'] + $used['ru_stime.tv_sec'] + $microseconds / 1e6];
+			};
+			[$begin, $result, $end] = [$now(), run_test($php, $file, $env), $now()];
+			$name = preg_replace('~.*/tests/php/~', '', $file);
+			$line = sprintf("%6.1f %9.1f  %s\n", $end[0] - $begin[0], $end[1] - $begin[1], $name);
+			file_put_contents($env['TEST_TIMES'], $line, FILE_APPEND);
+			return $result;
+		}
+	PHP
+}
 
 # announcing_failures LABEL COMMAND...: logs what run-tests.php prints, and names each test as soon as it fails.
 announcing_failures() {

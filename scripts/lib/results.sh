@@ -52,20 +52,33 @@ check() {
 merge_results() {
 	if [ -s "$2" ]; then cat "$2" >>"$results"; else fail "$1" "it gave no results"; fi
 	[ ! -f "$2.output" ] || cat "$2.output" >>"$results.output"
+	[ ! -f "$2.times" ] || cat "$2.times" >>"$results.times"
+}
+
+# copy_results FILE: for --results, and merge_results.
+copy_results() {
+	local part
+	for part in '' .output .times; do
+		[ ! -f "$results$part" ] || cp "$results$part" "$1$part"
+	done
 }
 
 count() { awk -F'\t' -v status="$1" '$1 == status { n++ } END { print n + 0 }' "$results"; }
 
 # Runs a group of tests and says how it went and how long it took; nothing, if --filter leaves none of it.
 group() {
-	local title=$1 passed failed skipped start=$SECONDS
+	local title=$1 passed failed skipped start=$SECONDS shell=$BASHPID used
 	shift
+	used=$(processor_seconds "$shell")
 	passed=$(count PASS) failed=$(count FAIL) skipped=$(count SKIP)
 	[ -n "${filter:-}" ] || printf '== %s\n' "$title"
 	"$@"
 	passed=$(($(count PASS) - passed)) failed=$(($(count FAIL) - failed)) skipped=$(($(count SKIP) - skipped))
-	[ -n "${filter:-}" ] && [ $((passed + failed + skipped)) -eq 0 ] ||
-		printf '   %s: %s passed, %s failed, %s skipped in %s s\n' "$title" $passed $failed $skipped $((SECONDS - start))
+	used=$(($(processor_seconds "$shell") - used))
+	[ -z "${filter:-}" ] || [ $((passed + failed + skipped)) -gt 0 ] || return 0
+	printf '   %s: %s passed, %s failed, %s skipped in %s s, processor %s s\n' "$title" $passed $failed $skipped \
+		$((SECONDS - start)) $used
+	printf '   %6s %9s  %s\n' $((SECONDS - start)) $used "$title" >>"$results.times"
 }
 
 # The last lines of the run. Fails if anything failed or nothing ran.
@@ -75,6 +88,11 @@ summary() {
 	if [ "$skipped" -gt 0 ]; then
 		printf '== skipped\n'
 		awk -F'\t' '$1 == "SKIP" { print "   " $2 ": " $3 }' "$results"
+	fi
+	if [ -f "$results.times" ]; then
+		printf '== seconds; groups overlap\n   %6s %9s\n' clock processor
+		cat "$results.times"
+		printf '   %6s %9s  %s\n' $SECONDS "$(processor_seconds $$)" "the whole run"
 	fi
 	if [ "$failed" -gt 0 ]; then
 		printf '== failed\n'
