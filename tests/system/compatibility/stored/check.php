@@ -9,16 +9,29 @@ declare(strict_types=1);
 
 require __DIR__ . '/../versions.inc';
 
+/** Each with the first release that stores it. */
+const PARTS = [
+	'locks' => '0',
+	'quorum' => '0',
+	'fence_table' => '0',
+	'laravel' => '0',
+	'symfony' => '0',
+	'holders' => '1.1.0',
+	'quorum_copy' => '1.2.0',
+	'fence_by_prefix' => '1.2.0',
+];
+
 function check_stored(string $part, Version $writer, Version $reader): void
 {
-	$servers = array_map(fn () => RedisServer::start(), range(1, $part === 'quorum' ? 3 : 1));
+	$isQuorum = str_starts_with($part, 'quorum');
+	$servers = array_map(fn () => RedisServer::start(), range(1, $isQuorum ? 3 : 1));
 	$socket = implode(',', array_column($servers, 'socket'));
 	$settings = ['redislock.timeout' => '20', 'redislock.connect_timeout' => '20'];
 	$holds = $writer->isAtLeast('1.1.0') && $reader->isAtLeast('1.1.0');
 	try {
 		$written = $writer->call(__DIR__ . "/$part.inc", 'write', [$socket, $holds], $settings);
 		// A quorum quarantines a node that restarts, whatever it loads.
-		if ($part !== 'quorum') {
+		if (!$isQuorum) {
 			$servers[0]->connect()->must('SAVE');
 			$servers[0]->restart();
 		}
@@ -30,8 +43,7 @@ function check_stored(string $part, Version $writer, Version $reader): void
 
 $current = Version::current();
 foreach (Version::releases() as $release) {
-	$parts = ['locks', 'quorum', 'fence_table', 'laravel', 'symfony'];
-	foreach ($release->isAtLeast('1.1.0') ? [...$parts, 'holders'] : $parts as $part) {
+	foreach (array_keys(array_filter(PARTS, $release->isAtLeast(...))) as $part) {
 		check_stored($part, $release, $current);
 		// During a rolling update, and after a rollback, old workers read what new ones wrote.
 		$release->isAtLeast('1.0.0') && check_stored($part, $current, $release);

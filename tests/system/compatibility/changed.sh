@@ -1,0 +1,38 @@
+# Sourced by packages: which tests of a release can tell something that today's tests do not.
+# shellcheck shell=bash
+
+# changed_tests OLD-TREE NEW-TREE PACKAGE: prints the names of the old tests that have changed or are gone, and of those that
+# use changed support code or run changed pages of the manual. A file that is new changes no old test.
+changed_tests() (
+	local new=$2 package=$3 tests=integrations/$3/tests file
+	cd "$1" || exit
+	is_changed() { ! cmp -s "$1" "$new/$1"; }
+	{
+		while read -r file; do
+			if is_changed "$file"; then users_of "$file" "$tests"; fi
+		done < <(find "$tests" -type f)
+		for file in docs/*.md "integrations/$package/README.md"; do
+			if is_changed "$file"; then
+				grep -rlE "/\.\./(docs/(\\\$|['\"]|$(basename "$file"))|$(basename "$file"))" "$tests" | only_tests
+			fi
+		done
+	} | sed 's|.*/||; s/\.php$//' | sort -u
+)
+
+# PHPUnit's test classes, and the programs that lie directly in the folder of sessions.
+only_tests() { grep -E 'Test\.php$|/session/tests/[^/]*\.php$' || true; }
+
+# users_of FILE FOLDER: the tests that are this file or name its class, also through other files. A file that is no class, or
+# that no test names, may be loaded by the framework, so then it is all of them.
+users_of() {
+	local found=$1 before='' names
+	if [[ $(basename "$1") == [[:upper:]]* ]]; then
+		while [ "$found" != "$before" ]; do
+			before=$found
+			names=$(sed 's|.*/||; s/\.php$//' <<<"$found")
+			found=$({ echo "$found"; grep -rlwF "$names" "$2"; } | sort -u)
+		done
+	fi
+	found=$(only_tests <<<"$found")
+	if [ -n "$found" ]; then echo "$found"; else find "$2" -type f | only_tests; fi
+}
