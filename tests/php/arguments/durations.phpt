@@ -58,5 +58,5 @@ foreach ($table['refused'] as $text) {
 	throws(ValueError::class, $dsn, "?timeout=$text", 'timeout');
 }
 done();
---EXPECTF--
-%d checks passed
+--EXPECT--
+176 checks passed

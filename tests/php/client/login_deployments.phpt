@@ -9,6 +9,7 @@ redislock
 require __DIR__ . '/../include/cluster.inc';
 require __DIR__ . '/../include/sentinel.inc';
 require __DIR__ . '/../faults/web.inc';
+require __DIR__ . '/../include/timed.inc';
 
 /** @param iterable<RedisServer> $servers */
 function allow(iterable $servers, string $password): void
@@ -63,7 +64,7 @@ $begun = hrtime(true);
 for ($i = 0; $i < 12; $i++) {
 	$web->get();
 }
-between(0, 6, (hrtime(true) - $begun) / 1e9, 'it does not hold up each of the next ones for a second');
+lasts(0, 6, (hrtime(true) - $begun) / 1e9, 'it does not hold up each of the next ones for a second');
 unset($cluster);
 
 $watched = new Watched(sentinelOptions: ['user' => ['guard', 'on', '>hush', '+@all']]);

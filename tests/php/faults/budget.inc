@@ -12,7 +12,6 @@ require_once __DIR__ . '/../include/fault_proxy.inc';
 
 const TIMEOUT = 0.4;
 const WAIT = 1.0;
-const SLACK = 4.0;
 
 /** Name => wait and code. $held is a lock that was acquired while all was well; what needs it cannot begin without. */
 const CALLS = [
@@ -80,7 +79,7 @@ function all_within_budget(string $what, string $dsn, ?callable $break, ?callabl
 	foreach ($callers as $name => $caller) {
 		$seen = $caller->hear();
 		check(in_array($seen['thrown'], $expected, true), "$what: $name: which exception", expected: $expected, seen: $seen['thrown']);
-		between(0.0, CALLS[$name][0] + 2 * TIMEOUT + SLACK, $seen['seconds'], "$what: $name: within its budget");
+		lasts(0.0, CALLS[$name][0] + 2 * TIMEOUT + SLACK, $seen['seconds'], "$what: $name: within its budget");
 		$givenUp = $name === 'release()' && $seen['thrown'] === RedisLock\UncertainException::class;
 		same($break !== null && !$givenUp, $seen['held'], "$what: $name: the lease stands, unless it may have been given back");
 	}
@@ -88,7 +87,7 @@ function all_within_budget(string $what, string $dsn, ?callable $break, ?callabl
 		$caller->tell('unset');
 	}
 	foreach ($callers as $name => $caller) {
-		between(0.0, TIMEOUT + SLACK, $caller->hear(), "$what: $name: destructor: one command timeout at the most");
+		lasts(0.0, TIMEOUT + SLACK, $caller->hear(), "$what: $name: destructor: one command timeout at the most");
 	}
 	$begin = hrtime(true);
 	foreach ($callers as $caller) {
@@ -97,6 +96,6 @@ function all_within_budget(string $what, string $dsn, ?callable $break, ?callabl
 	foreach ($callers as $name => $caller) {
 		same(['output' => '', 'status' => 0], $caller->end(), "$what: $name: it ends well");
 	}
-	between(0.0, TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$what: and the end of the process takes no longer");
+	lasts(0.0, TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$what: and the end of the process takes no longer");
 	$mend === null || $mend();
 }

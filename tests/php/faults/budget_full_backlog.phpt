@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/budget.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $context = stream_context_create(['socket' => ['backlog' => 1]]);
 $fill = function (string $address): array {

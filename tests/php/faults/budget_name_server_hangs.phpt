@@ -14,6 +14,7 @@ if (namespace_command() === null) {
 <?php
 require __DIR__ . '/budget.inc';
 require __DIR__ . '/namespace.inc';
+require __DIR__ . '/../include/timed.inc';
 
 enter_namespace();
 
@@ -34,7 +35,7 @@ for ($i = 1; $i <= 12; $i++) {
 	$lock = (new RedisLock\Client('redis://redis.example.com', 'x:', 60.0, 0.1))->lock('job');
 	throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(), "call $i");
 }
-between(0.0, 12 * 0.2 + SLACK, (hrtime(true) - $begin) / 1e9, 'each of them within its budget');
+lasts(0.0, 12 * 0.2 + SLACK, (hrtime(true) - $begin) / 1e9, 'each of them within its budget');
 $server = RedisServer::start(tcp: true);
 check((new RedisLock\Client($server->tcpDsn()))->lock('job')->acquire() > 0, 'an address needs no name server');
 done();

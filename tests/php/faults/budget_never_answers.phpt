@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/budget.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $server = RedisServer::start();
 $proxy = FaultProxy::before($server);

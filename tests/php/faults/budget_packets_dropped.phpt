@@ -14,6 +14,7 @@ if (namespace_command() === null) {
 <?php
 require __DIR__ . '/budget.inc';
 require __DIR__ . '/namespace.inc';
+require __DIR__ . '/../include/timed.inc';
 
 enter_namespace();
 

@@ -7,10 +7,10 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
+require __DIR__ . '/../include/timed.inc';
 
 // Longer than the answers by what a busy machine may add to them.
 const TIMEOUT = 2.0;
-const SLACK = 2.5;
 $server = RedisServer::start();
 $redis = $server->connect();
 $proxy = FaultProxy::before($server);
@@ -21,7 +21,7 @@ $within = function (string $what, callable $call) {
 	try {
 		return $call();
 	} finally {
-		between(0.0, 2 * TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$what: within its budget");
+		lasts(0.0, 2 * TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$what: within its budget");
 	}
 };
 

@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/budget.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $port = free_port();
 foreach (['redis://no-such-host.invalid:6379', "redis://127.0.0.1:$port", "redis://[::1]:$port", 'unix:///nonexistent/redis.sock'] as $dsn) {

@@ -6,31 +6,21 @@ redislock
 <?php
 require __DIR__ . '/../include/skipif_slow.inc';
 require __DIR__ . '/clock.inc';
-if (faketime_library() === null) {
-	echo 'skip no libfaketime';
-} elseif (getenv('TEST_ASAN')) {
-	echo 'skip libfaketime does not go with the sanitizers';
-}
+c_compiler() !== null || die('skip needs a C compiler');
 ?>
 --FILE--
 <?php
-require __DIR__ . '/../include/fault_proxy.inc';
+require __DIR__ . '/../quorum/quorum.inc';
 require __DIR__ . '/clock.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $server = RedisServer::start();
 $redis = $server->connect();
-$folder = sys_get_temp_dir() . '/redislock-' . bin2hex(random_bytes(4));
-mkdir($folder, 0700);
-register_shutdown_function(fn () => exec('rm -rf ' . escapeshellarg($folder)));
-$set = fn (string $offset) => file_put_contents("$folder/time", "$offset\n");
-$set('+0');
-$before = getenv('LD_PRELOAD');
-putenv('LD_PRELOAD=' . ($before === false ? '' : "$before:") . faketime_library());
-putenv("FAKETIME_TIMESTAMP_FILE=$folder/time");
-putenv('FAKETIME_NO_CACHE=1');
-putenv('FAKETIME_DONT_FAKE_MONOTONIC=1');
-$worker = new Worker(<<<'PHP'
-	$client = new RedisLock\Client($argument, prefix());
+$quorum = Quorum::start(3);
+$clock = new WallClock();
+$worker = $clock->inPhp(fn () => new Worker(<<<'PHP'
+	$client = new RedisLock\Client($argument[0], prefix());
+	$onQuorum = (new RedisLock\Client($argument[1], prefix()))->lock('clock', 60.0);
 	$lock = $client->lock('job', 100.0);
 	$short = $client->lock('short', 1.0);
 	$seconds = function (callable $call): array {
@@ -39,7 +29,7 @@ $worker = new Worker(<<<'PHP'
 		return [$result, (hrtime(true) - $begin) / 1e9];
 	};
 	$answers = [
-		'time' => fn () => microtime(true),
+		'clock' => fn () => $onQuorum->acquire(60.0) && $onQuorum->release(),
 		'acquire' => fn () => $lock->acquire(),
 		'state' => fn () => [$lock->isHeld(), $lock->remaining()],
 		'renew' => fn () => $lock->renew(),
@@ -51,20 +41,20 @@ $worker = new Worker(<<<'PHP'
 	while (($question = hear()) !== 'end') {
 		tell($answers[$question]());
 	}
-	PHP, $server->dsn());
-putenv($before === false ? 'LD_PRELOAD' : "LD_PRELOAD=$before");
+	PHP, [$server->dsn(), $quorum->dsns()]));
+$ahead = fn () => clock_of_extension($quorum, fn () => $worker->ask('clock'));
 
 $server->client(prefix())->lock('held', 600.0, false)->acquire();
-between(-60, 60, $worker->ask('time') - microtime(true), 'at first its clock is right');
+between(-60, 60, $ahead(), 'at first its clock is right');
 $last = 0;
 foreach (['-3600' => -3600, '+7200' => 7200, '+0' => 0] as $offset => $seconds) {
-	$set('+0');
+	$clock->set(0);
 	$fence = $worker->ask('acquire');
 	check($fence > $last, "$offset: acquired, with a larger fence");
 	$last = $fence;
 	check($worker->ask('short') > 0, "$offset: a short lease");
-	$set((string) $offset);
-	between($seconds - 60, $seconds + 60, $worker->ask('time') - microtime(true), "$offset: its wall clock is set");
+	$clock->set($seconds);
+	between($seconds - 60, $seconds + 60, $ahead(), "$offset: its wall clock is set");
 	[$held, $remaining] = $worker->ask('state');
 	same(true, $held, "$offset: the lock is held");
 	between(50.0, 99.0, $remaining, "$offset: and what remains is what it was");
@@ -73,7 +63,7 @@ foreach (['-3600' => -3600, '+7200' => 7200, '+0' => 0] as $offset => $seconds) 
 	wait_until(fn () => $worker->ask('short state') === [false, 0.0], "$offset: the short lease ends", 10.0);
 	[$result, $time] = $worker->ask('wait');
 	same(null, $result, "$offset: a wait in vain");
-	between(0.9, 6.0, $time, "$offset: ends on time");
+	lasts(0.9, 6.0, $time, "$offset: ends on time");
 	same(true, $worker->ask('release'), "$offset: given back");
 }
 $worker->tell('end');

@@ -14,6 +14,7 @@ if (c_compiler() === null) {
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
 require __DIR__ . '/clock.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $clock = new ServerWithClock();
 $server = $clock->server;
@@ -42,7 +43,7 @@ $clock->set(-3600.0);
 between(-3660, -3540, $clock->time() - microtime(true), 'the clock of the server is an hour behind');
 [$fence, $seconds] = $inVain->hear();
 same(null, $fence, 'back: a wait in vain');
-between(2.9, 8.0, $seconds, 'back: ends on time');
+lasts(2.9, 8.0, $seconds, 'back: ends on time');
 same(null, $client->lock('job')->acquire(1.0), 'back: a wait that begins now is in vain too');
 same([true, true], [$lock->isHeld(), $lock->renew()], 'back: the holder is undisturbed');
 same(true, $lock->release(), 'back: and gives it back');

@@ -28,6 +28,7 @@ $web = new WebServer(<<<'PHP'
 		ini_set('display_errors', '0');
 		ini_set('memory_limit', '8M');
 		str_repeat('x', 100_000_000);
+		echo ' and no fatal error';
 	}
 	PHP);
 /* The connections of others, without this one. */
@@ -53,7 +54,7 @@ wait_until_free('b', $redis);
 wait_until(fn () => $ids() === $first, 'its connection is closed');
 
 foreach ([1, 0] as $persistent) {
-	check(str_starts_with($get("fatal $persistent", ['persistent' => $persistent, 'fatal' => 1]), 'true'), "persistent $persistent: a request that ends with a fatal error");
+	same('true', $get("fatal $persistent", ['persistent' => $persistent, 'fatal' => 1]), "persistent $persistent: a request that ends with a fatal error");
 	wait_until_free("fatal $persistent", $redis);
 	check($server->client(prefix())->lock("fatal $persistent")->acquire() > 0, "persistent $persistent: its lock is free at once");
 	same('true', $get("after $persistent", ['persistent' => $persistent]), "persistent $persistent: the next request is served");

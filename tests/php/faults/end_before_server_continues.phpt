@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
+require __DIR__ . '/../include/timed.inc';
 
 const LOCKS = 100;
 $server = RedisServer::start(tcp: true);
@@ -44,7 +45,7 @@ foreach ($cases as $what => $argument) {
 		$begin = hrtime(true);
 		$worker->tell('end');
 		same(['output' => '', 'status' => 0], $worker->end(), "$what, $how: it ends as it should");
-		between(0.0, 5.0, (hrtime(true) - $begin) / 1e9, "$what, $how: in time");
+		lasts(0.0, 5.0, (hrtime(true) - $begin) / 1e9, "$what, $how: in time");
 		$server->signal('CONT');
 		wait_until(fn () => $admin->must('EXISTS', ...$keys) === 0, "$what, $how: nothing is locked");
 		wait_until(fn () => substr_count($admin->must('CLIENT', 'LIST'), "\n") === 1, "$what, $how: no connection is left");

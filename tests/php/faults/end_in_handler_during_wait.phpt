@@ -13,6 +13,7 @@ USE_TRACKED_ALLOC=1
 --FILE--
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
+require __DIR__ . '/../include/timed.inc';
 
 // What PHP itself leaves when it ends like this, LeakSanitizer would report, and not us.
 putenv('ASAN_OPTIONS=' . getenv('ASAN_OPTIONS') . ':detect_leaks=0');
@@ -59,7 +60,7 @@ foreach ($ends as $how => [$end, $status]) {
 	same(true, $holder->release(), "$how: the holder gives the lock back");
 	$begin = hrtime(true);
 	same(true, $second->hear(), "$how: and the one behind gets it");
-	between(0.0, 5.0, (hrtime(true) - $begin) / 1e9, "$how: soon");
+	lasts(0.0, 5.0, (hrtime(true) - $begin) / 1e9, "$how: soon");
 	$second->tell('end');
 	same(['output' => '', 'status' => 0], $second->end(), "$how: it ends well");
 	wait_until_free('job', $redis);

@@ -11,12 +11,12 @@ USE_TRACKED_ALLOC=1
 --FILE--
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
+require __DIR__ . '/../include/timed.inc';
 
 // What PHP itself leaves when it ends like this, LeakSanitizer would report, and not us.
 putenv('ASAN_OPTIONS=' . getenv('ASAN_OPTIONS') . ':detect_leaks=0');
 
 const TIMEOUT = 1.0;
-const SLACK = 4.0;
 $server = RedisServer::start(tcp: true);
 $redis = $server->connect();
 $proxy = FaultProxy::before($server);
@@ -59,7 +59,7 @@ foreach ($fates as $fate => [$dsn, $break, $mend]) {
 			$begin = hrtime(true);
 			$worker->tell('end');
 			same(['output' => '', 'status' => $status], $worker->end(), "$what: it ends as it should");
-			between(0.0, TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$what: in time");
+			lasts(0.0, TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$what: in time");
 			$mend();
 			// Written and not awaited. A server that was stopped until the process was gone reads one buffer full of each
 			// connection, finds nobody to answer and forgets the rest: so there must be no rest.
@@ -73,7 +73,7 @@ foreach ($fates as $fate => [$dsn, $break, $mend]) {
 $fates = [
 	'black hole' => function () use ($proxy) {
 		$proxy->onCommand('*', 'swallow', times: 0);
-		$proxy->onConnect('ignore', times: 0);
+		$proxy->onConnect('ignore', times: 0, optional: true);
 	},
 	'never answers' => function () use ($proxy) {
 		$proxy->onConnect('ignore', times: 0);
@@ -109,7 +109,7 @@ foreach ($fates as $fate => $break) {
 		$begin = hrtime(true);
 		$worker->tell('end');
 		same(['output' => '', 'status' => $status], $worker->end(), "$fate, $how: it ends as it should");
-		between(0.0, TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$fate, $how: in time");
+		lasts(0.0, TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$fate, $how: in time");
 		$proxy->clear();
 		$fate === 'refuses' && $proxy->listen();
 		$redis = $server->connect();

@@ -36,14 +36,21 @@ for ($keep = 0; $keep < 5; $keep++) {
 	$proxy->clear();
 	same(false, $database->inspect('free')['held'], "and then it works");
 }
-foreach (['+OK', "+NO\r\n+OK\r\n", ":1\r\n", "*1\r\n:1\r\n", "\$2\r\nOK\r\n", "\0\0\0\0\r\n"] as $bytes) {
+$logins = [
+	['+OK', RedisLock\ConnectionException::class, 'no connection within'],
+	["+NO\r\n+OK\r\n", RedisLock\ServerException::class, 'unexpected answer'],
+	[":1\r\n", null, ''],
+	["*1\r\n:1\r\n", null, ''],
+	["\$2\r\nOK\r\n", null, ''],
+	["\0\0\0\0\r\n", RedisLock\ServerException::class, 'not valid'],
+];
+foreach ($logins as [$bytes, $class, $words]) {
 	$proxy->hangUp();
 	$proxy->onReply('SELECT', 'replace', bytes: $bytes);
-	try {
-		$held = $database->inspect('free')['held'];
-		same(false, $held, 'a log-in that is not refused leads to a right answer');
-	} catch (RedisLock\FailureException $thrown) {
-		check(true, 'refused');
+	if ($class === null) {
+		same(false, $database->inspect('free')['held'], 'a log-in that is not refused leads to a right answer');
+	} else {
+		throws($class, fn () => $database->inspect('free'), 'a log-in answered with ' . json_encode($bytes), $words);
 	}
 	$proxy->clear();
 }

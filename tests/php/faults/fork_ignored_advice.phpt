@@ -26,11 +26,11 @@ $code = <<<'PHP'
 		exit(json_encode([$lock->isHeld(), $lock->release()]));
 	}
 	pcntl_wait($status);
-	echo json_encode([$lock->renew(), $lock->release()]);
+	echo json_encode([$lock->renew(), $lock->release()]), getenv('ADVICE_IGNORED');
 	PHP;
 foreach ([[], ['CHECKS_ADVICE' => '1']] as $kind) {
 	$ran = run_php($code, [], $kind + ['LD_PRELOAD' => trim(getenv('LD_PRELOAD') . " $shim")]);
-	same(['output' => '[false,false][true,true]', 'status' => 0], $ran, 'only the parent holds it');
+	same(['output' => '[false,false][true,true]yes', 'status' => 0], $ran, 'only the parent holds it');
 }
 done();
 --EXPECT--

@@ -35,6 +35,7 @@ $code = <<<'PHP'
 		case 'fatal':
 			ini_set('memory_limit', '8M');
 			str_repeat('x', 100_000_000);
+			exit(' and no fatal error');
 		case 'loop':
 			set_time_limit(1);
 			for (;;);
@@ -66,7 +67,7 @@ check((int) $get('b', persistent: 0) > 0, 'a request that is not persistent');
 wait_until_free('b', $redis);
 wait_until(fn () => $ids() === $first, 'its connection is closed');
 foreach (['fatal', 'loop'] as $then) {
-	check((int) $get($then, then: $then, persistent: 1) > 0, "$then: a request that ends with a fatal error");
+	check(preg_match('/^[1-9]\d*$/', (string) $get($then, then: $then, persistent: 1)) === 1, "$then: a request that ends with a fatal error");
 	wait_until_free($then, $redis);
 	same($first, $ids(), "$then: the connection can be used again");
 }

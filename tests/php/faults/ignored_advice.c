@@ -21,6 +21,8 @@ int madvise(void *addr, size_t len, int advice)
 	if (advice != MADV_WIPEONFORK) {
 		return (int) syscall(SYS_madvise, addr, len, advice);
 	}
+	/* Tells the test that the extension has come here. */
+	setenv("ADVICE_IGNORED", "yes", 1);
 	if (getenv("CHECKS_ADVICE") == NULL) {
 		return 0;
 	}

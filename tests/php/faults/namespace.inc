@@ -35,3 +35,9 @@ function run_or_fail(string $command): void
 	exec("env -u LD_PRELOAD sh -c " . escapeshellarg($command) . ' 2>&1', $output, $status);
 	$status === 0 || throw new RuntimeException("$command: " . implode("\n", $output));
 }
+
+/** Throws unless the rules have dropped a packet since the last call. */
+function require_dropped_packets(): void
+{
+	run_or_fail('iptables -L INPUT -nvx | grep -Eq "^ *[1-9][0-9]* +[0-9]+ +DROP" && iptables -Z INPUT');
+}

@@ -9,6 +9,7 @@ posix
 --FILE--
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $server = RedisServer::start();
 $redis = $server->connect();
@@ -37,7 +38,7 @@ for ($i = 0; $i < 25; $i++) {
 	$times[] = (hrtime(true) - $begin) / 1e9;
 }
 sort($times);
-between(0.0, 0.05, $times[12], 'handlers run within 50 ms typically');
+lasts(0.0, 0.05, $times[12], 'handlers run within 50 ms typically');
 $waits(1);
 same(true, $holder->release(), 'the holder gives it back');
 same([true, true], [$waiter->hear(), $waiter->hear()], 'the waiter gets it, and gives it back');

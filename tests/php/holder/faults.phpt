@@ -28,7 +28,7 @@ foreach (['exclusive', 'shared', 'permits'] as $kind) {
 	between(1, 100.01, holder($client, "late:$kind")['remaining'], "$kind: and does not extend it");
 
 	$lock = take($client, $kind, "lost:$kind");
-	$proxy->onReply('EVALSHA', 'close');
+	$proxy->onReply('*', 'cut');
 	same([true, true], [$lock->release(minHold: 100.0), holder($client, "lost:$kind")['minHold']], "$kind: lost reply");
 }
 

@@ -10,6 +10,8 @@ final class Checks
 {
 	public static int $passed = 0;
 	public static int $failed = 0;
+	/** @var array<string, callable> what done() still checks */
+	public static array $last = [];
 }
 
 function check(bool $holds, string $what, mixed ...$seen): void
@@ -130,5 +132,6 @@ function show(mixed $value): string
 
 function done(): void
 {
+	array_map(call_user_func(...), Checks::$last);
 	echo Checks::$failed ? Checks::$failed . ' checks failed, ' : '', Checks::$passed, " checks passed\n";
 }

@@ -14,6 +14,10 @@
  * leaves out the first $skip that fit and then takes $times of them, 0: all. $contains: only what holds this text.
  * The first rule that takes something decides.
  *
+ * A rule that has taken nothing fails the test at done(), because its fault never arrived. If one line gives a rule to
+ * several proxies, one of them is enough: a client need not ask every node. A rule that only closes a way around
+ * the fault says `optional: true`.
+ *
  * What can be done with a command:
  *     hold [then: …]     keep it, and all that comes behind it on that connection, until release(); then do this with it
  *     delay ms:          the same for a time
@@ -59,6 +63,12 @@ final class FaultProxy
 	/** @var array<int, resource> */
 	private array $pipes = [];
 	public readonly int $pid;
+	private readonly int $owner;
+
+	/** @var WeakMap<self, true>|null */
+	private static ?WeakMap $living = null;
+	/** @var array<string, array<int, bool>> for each line that gives rules, and each proxy: whether all of them took something */
+	private static array $arrivals = [];
 
 	/** @param bool $tcp also listen on a free TCP port, $proxy->port */
 	public static function before(RedisServer $server, bool $tcp = false): self
@@ -82,6 +92,29 @@ final class FaultProxy
 		) ?: throw new RuntimeException('cannot start the proxy');
 		$this->pid = proc_get_status($this->process)['pid'];
 		$this->port = $this->hear()['port'];
+		$this->owner = getmypid();
+		self::$living ??= new WeakMap();
+		self::$living[$this] = true;
+		Checks::$last['faults'] = self::checkArrivals(...);
+	}
+
+	private function noteArrivals(): void
+	{
+		foreach ($this->ask('arrivals') as [$source, $hasArrived]) {
+			self::$arrivals[$source][$this->pid] = $hasArrived && (self::$arrivals[$source][$this->pid] ?? true);
+		}
+	}
+
+	private static function checkArrivals(): void
+	{
+		foreach (self::$living as $proxy => $_) {
+			$proxy->noteArrivals();
+		}
+		foreach (self::$arrivals as $source => $byProxy) {
+			if (!in_array(true, $byProxy, true)) {
+				check(false, "this fault never arrived: $source");
+			}
+		}
 	}
 
 	/**
@@ -167,6 +200,8 @@ final class FaultProxy
 		if (isset($with['bytes'])) {
 			$with['bytes'] = base64_encode($with['bytes']);
 		}
+		$caller = debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, 2)[1];
+		$with['source'] = "$where $on, $do, " . basename($caller['file'] ?? '') . ':' . ($caller['line'] ?? '');
 		$this->ask('rule', where: $where, on: $on, do: $do, skip: $skip, times: $times, contains: $contains, with: $with);
 	}
 
@@ -316,6 +351,9 @@ final class FaultProxy
 
 	public function __destruct()
 	{
+		if ($this->owner === getmypid() && proc_get_status($this->process)['running']) {
+			$this->noteArrivals();
+		}
 		// A forked child has copies of the pipes; only the end of the process that made them counts.
 		foreach ($this->pipes as $pipe) {
 			fclose($pipe);

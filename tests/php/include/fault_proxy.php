@@ -156,6 +156,8 @@ final class Proxy
 	private array $links = [];
 	/** @var array<int, Rule> */
 	private array $rules = [];
+	/** @var list<Rule> also those that are spent or cleared */
+	private array $allRules = [];
 	/** @var array<string, string> SHA-1 of a script => name */
 	private array $scripts = [];
 	private ?string $learning = null;
@@ -284,7 +286,11 @@ final class Proxy
 				if (isset($with['bytes'])) {
 					$with['bytes'] = base64_decode($with['bytes'], true);
 				}
-				$this->rules[] = new Rule($order['where'], $order['on'], $order['contains'], $order['skip'], $order['times'], $order['do'], $with);
+				$this->allRules[] = $this->rules[] = new Rule($order['where'], $order['on'], $order['contains'], $order['skip'], $order['times'], $order['do'], $with);
+				break;
+			case 'arrivals':
+				$required = array_values(array_filter($this->allRules, fn (Rule $rule) => empty($rule->with['optional'])));
+				$answer = array_map(fn (Rule $rule) => [$rule->with['source'], $rule->matched > $rule->skip], $required);
 				break;
 			case 'clear':
 				$this->rules = [];

@@ -147,6 +147,14 @@ final class Worker
 		return ['output' => $output, 'status' => exit_status($this->process)];
 	}
 
+	/** As end(), for a worker that must die of FATAL_ERROR or of its memory limit. It needs display_errors. */
+	public function endFatally(): array
+	{
+		$ended = $this->end();
+		$isFatal = preg_match('/Fatal error: +(Allowed memory size|Cannot redeclare)/', $ended['output']);
+		return $isFatal ? $ended : throw new RuntimeException("no fatal error: $ended[output]");
+	}
+
 	public function __destruct()
 	{
 		if (!$this->ended) {

@@ -4,6 +4,7 @@
  * how much time has passed stay as they are, as they do when somebody sets the date.
  */
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -12,6 +13,14 @@
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
+
+/* PHP loads extensions with RTLD_DEEPBIND, so they would find the C library's clocks first. */
+void *dlopen(const char *file, int mode)
+{
+	__typeof__(dlopen) *real = dlsym(RTLD_NEXT, "dlopen");
+
+	return real(file, mode & ~RTLD_DEEPBIND);
+}
 
 static int64_t shift(void)
 {

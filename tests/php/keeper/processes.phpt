@@ -11,6 +11,7 @@ opcache.jit=disable
 --FILE--
 <?php
 require __DIR__ . '/kept.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $client = client();
 $parent = $client->lock('parent', 4.5, renewFor: 3600.0);
@@ -140,7 +141,7 @@ $server->signal('STOP');
 usleep(800_000);
 $begun = hrtime(true);
 same(['output' => '', 'status' => 0], $worker->end(), 'it ends');
-between(0, 8, (hrtime(true) - $begun) / 1e9, 'without waiting for a server that hangs');
+lasts(0, 8, (hrtime(true) - $begun) / 1e9, 'without waiting for a server that hangs');
 $server->signal('CONT');
 same(true, $parent->release(), 'the first lock of this test was kept all the time');
 done();

@@ -106,23 +106,19 @@ usleep(1_200_000);
 same([false, true, true], [$lock->isHeld(), $other->isHeld(), $other->release()], 'who attaches renews, too');
 
 // A process that cannot have a thread takes no lock. Root may have as many as it likes.
-if (posix_getuid() === 0) {
-	$code = <<<'PHP'
-		chmod(dirname($argument), 0755);
-		chmod($argument, 0777);
-		$client = new RedisLock\Client("unix://$argument", prefix());
-		posix_setrlimit(POSIX_RLIMIT_NPROC, 1, 1);
-		posix_setuid(65533);
-		try {
-			$client->lock('none', 600.0, false, renewFor: 600.0)->acquire();
-		} catch (RedisLock\RedisLockException $thrown) {
-			tell($thrown->getMessage());
-		}
-		PHP;
-	$said = (new Worker($code, $server->socket))->hear();
-} else {
-	$said = 'the system gives no thread';
-}
+$code = <<<'PHP'
+	chmod(dirname($argument), 0755);
+	chmod($argument, 0777);
+	$client = new RedisLock\Client("unix://$argument", prefix());
+	posix_setrlimit(POSIX_RLIMIT_NPROC, 1, 1);
+	posix_getuid() === 0 && posix_setuid(65533);
+	try {
+		$client->lock('none', 600.0, false, renewFor: 600.0)->acquire();
+	} catch (RedisLock\RedisLockException $thrown) {
+		tell($thrown->getMessage());
+	}
+	PHP;
+$said = (new Worker($code, $server->socket))->hear();
 check(str_contains($said, 'no thread'), 'no thread: it says so', said: $said);
 same(0, $redis->must('EXISTS', lock_key('none')), 'and has taken nothing');
 foreach ([0.5, -1.0, NAN, INF, 1e9] as $bad) {

@@ -11,6 +11,7 @@ opcache.jit=disable
 --FILE--
 <?php
 require __DIR__ . '/kept.inc';
+require __DIR__ . '/../include/timed.inc';
 
 // The loss must be seen between a third and four fifths of it. Later the exception says that the lease is about to end.
 const LEASE = 1.5;
@@ -259,8 +260,8 @@ $job = function () use (&$times, &$untold) {
 	}
 };
 throws(RedisLock\LostException::class, fn () => $client->lock('job', LEASE, renewFor: 600.0)->synchronized($job), 'and the end says it, too', 'we no longer owned it when the callback returned');
-between(1.0, 5.0, $times[1] - $untold, 'a second for undoing');
-between(0.0, 1.0, $times[3] - $times[1], 'then at once');
+lasts(1.0, 5.0, $times[1] - $untold, 'a second for undoing');
+lasts(0.0, 1.0, $times[3] - $times[1], 'then at once');
 done();
 ?>
 --EXPECT--

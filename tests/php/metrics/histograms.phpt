@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/metrics.inc';
+require __DIR__ . '/../include/timed.inc';
 
 /** The histogram as it was before and as it is after a call: count, sum, and the least bucket that got something. */
 function observes(string $histogram, callable $call): array
@@ -52,7 +53,7 @@ $share = observes('lease_used_ratio', function () use ($lock) {
 	$lock->release();
 });
 same(1, $share[0], 'one share');
-between(0.019, 0.5, $share[1], '0.2 s of 10 s, or a little more');
+lasts(0.019, 0.5, $share[1], '0.2 s of 10 s, or a little more');
 
 // More than the whole lease.
 [$count, $sum, $bound] = observes('lease_used_ratio', function () use ($client) {
@@ -73,7 +74,7 @@ check($sum >= 2.0 && $bound >= $sum, 'twice the lease, at least', sum: $sum, bou
 	$lock->release();
 });
 same(1, $count, 'one share');
-between(0.0, 0.05, $sum, 'of the renewed lease hardly anything was used');
+lasts(0.0, 0.05, $sum, 'of the renewed lease hardly anything was used');
 
 // A renewal that changes nothing leaves it what it was.
 [$count, $sum] = observes('lease_used_ratio', function () use ($client) {
@@ -83,7 +84,7 @@ between(0.0, 0.05, $sum, 'of the renewed lease hardly anything was used');
 	$lock->renew(0.01);
 	$lock->release();
 });
-between(0.09, 1.0, $sum, 'a tenth of the lease, at least');
+lasts(0.09, 1.0, $sum, 'a tenth of the lease, at least');
 
 // Whoever takes a lock over has what is left of its lease.
 $first = $client->lock('taken over', 6.0);
@@ -95,7 +96,7 @@ usleep(3_000_000);
 	$second->release();
 });
 same(1, $count, 'one share');
-between(0.45, 2.0, $sum, 'half of the lease was over when it was taken over');
+lasts(0.45, 2.0, $sum, 'half of the lease was over when it was taken over');
 
 // Only ends are observed, each once.
 $lock->acquire();

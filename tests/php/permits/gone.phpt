@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/permits.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $queue = new Queue();
 $client = $queue->server->client(prefix());
@@ -16,7 +17,7 @@ $served = function (string $who, string $wants, float $until, string $what) use 
 	$until = max($until, microtime(true));
 	$fence = $worker->hear();
 	check($fence > 0, "$what: $who is in");
-	between(-0.6, 1.5, microtime(true) - $until, "$what: within a second after");
+	lasts(-0.6, 1.5, microtime(true) - $until, "$what: within a second after");
 	return $worker;
 };
 
@@ -62,7 +63,7 @@ foreach (['write' => ['read', 'read', 'write', '2/2'], '2/2' => ['1/2', '1/2', '
 		$worker = end($alive);
 		check($worker->hear() > 0, "$holds, $signal: who is alive has its turn");
 		// Half a second for each reservation that nobody comes for.
-		between(0.0, 0.6 * count($line) + 1.0, microtime(true) - $released, "$holds, $signal: soon");
+		lasts(0.0, 0.6 * count($line) + 1.0, microtime(true) - $released, "$holds, $signal: soon");
 		same(true, $worker->ask('leave'), 'and gives it back');
 		unset($gone, $worker, $alive);
 		wait_until(fn () => $queue->blocked() === 0, 'nobody waits');
@@ -76,7 +77,7 @@ foreach (['KILL', 'STOP'] as $signal) {
 	$gone->signal($signal);
 	$since = microtime(true);
 	check($later->hear() > 0, "$signal: the later reader is in");
-	between(0.0, 3.5, microtime(true) - $since, "$signal: within 2.5 seconds, and some for a busy machine");
+	lasts(0.0, 3.5, microtime(true) - $since, "$signal: within 2.5 seconds, and some for a busy machine");
 	same(true, $later->ask('leave'), 'and gives it back');
 	unset($gone, $later);
 	wait_until(fn () => $queue->blocked() === 0, 'nobody waits');

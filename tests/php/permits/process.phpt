@@ -24,11 +24,11 @@ $take = <<<'PHP'
 foreach (['read', '2/3'] as $wants) {
 	foreach ([
 		'its end' => '', 'exit' => 'exit(0);', 'an exception' => 'throw new Exception("as planned");',
-		'a fatal error' => 'ini_set("memory_limit", "4M"); str_repeat("x", 1 << 30);',
+		'a fatal error' => FATAL_ERROR,
 	] as $what => $end) {
 		$worker = new Worker(permits_prelude() . $take . $end, [$queue->server->dsn(), $wants, 0.0]);
 		same('in', $worker->hear(), "$wants, $what: in");
-		$worker->end();
+		$end === FATAL_ERROR ? $worker->endFatally() : $worker->end();
 		same(0, $used(), "$wants, $what: given back");
 	}
 

@@ -8,11 +8,11 @@ redislock
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
 require __DIR__ . '/quorum.inc';
+require __DIR__ . '/../include/timed.inc';
 
 // The timeout to connect and the time failures are retried are long on purpose: only the budget of the call counts.
 const TIMEOUT = 0.4;
 const WAIT = 1.0;
-const SLACK = 4.0;
 const CALLS = [
 	'acquire()' => [0.0, '$client->lock($name)->acquire();'],
 	'acquire($wait)' => [WAIT, '$client->lock($name)->acquire(WAIT);'],
@@ -72,13 +72,13 @@ function all_within_budget(string $what, array $dsns, ?callable $break): void
 	foreach ($callers as $name => $caller) {
 		$seen = $caller->hear();
 		same(RedisLock\QuorumException::class, $seen['thrown'], "$what: $name: which exception");
-		between(0.0, CALLS[$name][0] + 2 * TIMEOUT + SLACK, $seen['seconds'], "$what: $name: within its budget");
+		lasts(0.0, CALLS[$name][0] + 2 * TIMEOUT + SLACK, $seen['seconds'], "$what: $name: within its budget");
 	}
 	foreach ($callers as $caller) {
 		$caller->tell('unset');
 	}
 	foreach ($callers as $name => $caller) {
-		between(0.0, SLACK, $caller->hear(), "$what: $name: a destructor waits for nobody");
+		lasts(0.0, SLACK, $caller->hear(), "$what: $name: a destructor waits for nobody");
 	}
 	$begin = hrtime(true);
 	foreach ($callers as $caller) {
@@ -87,7 +87,7 @@ function all_within_budget(string $what, array $dsns, ?callable $break): void
 	foreach ($callers as $name => $caller) {
 		same(['output' => '', 'status' => 0], $caller->end(), "$what: $name: it ends well");
 	}
-	between(0.0, 2.0 + SLACK, (hrtime(true) - $begin) / 1e9, "$what: and the end of the process takes no longer");
+	lasts(0.0, 2.0 + SLACK, (hrtime(true) - $begin) / 1e9, "$what: and the end of the process takes no longer");
 }
 
 $quorum = Quorum::start(5);
@@ -119,7 +119,7 @@ $holder = $client->lock('job', 60.0);
 $holder->acquire();
 foreach ([0.0, 0.05, 0.5, 1.5] as $wait) {
 	$took = seconds(fn () => same(null, $client->lock('job')->acquire($wait), "held: acquire($wait) is null"));
-	between($wait, $wait + SLACK, $took, "held: acquire($wait) lasts as long");
+	lasts($wait, $wait + SLACK, $took, "held: acquire($wait) lasts as long");
 }
 $quorum->forgetCalls();
 $worker = new Worker(<<<'PHP'
@@ -130,7 +130,7 @@ $worker = new Worker(<<<'PHP'
 	tell((hrtime(true) - $begin) / 1e9);
 	PHP, $quorum->dsns());
 $worker->hear();
-between(3.0, 3.0 + SLACK, $worker->hear(), 'held: another process, 3 s');
+lasts(3.0, 3.0 + SLACK, $worker->hear(), 'held: another process, 3 s');
 $worker->end();
 // Between 5 and 250 ms apart.
 between(12, 600, max(array_column($quorum->calls(['evalsha']), 'evalsha')), 'held: it is tried again and again, and not without a pause');

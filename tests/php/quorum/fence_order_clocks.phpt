@@ -5,17 +5,13 @@ redislock
 --SKIPIF--
 <?php
 require __DIR__ . '/../include/skipif.inc';
-require __DIR__ . '/faketime.inc';
-if (faketime() === null) {
-	echo 'skip no libfaketime';
-} elseif (getenv('TEST_ASAN')) {
-	echo 'skip libfaketime does not go with the sanitizers';
-}
+require __DIR__ . '/../faults/clock.inc';
+c_compiler() !== null || die('skip needs a C compiler');
 ?>
 --FILE--
 <?php
 require __DIR__ . '/quorum.inc';
-require __DIR__ . '/faketime.inc';
+require __DIR__ . '/../faults/clock.inc';
 
 const ACQUISITIONS = 60;
 
@@ -24,8 +20,9 @@ $code = <<<'PHP'
 	[$dsns, $acquisitions] = $argument;
 	$lock = (new RedisLock\Client($dsns, prefix()))->lock('job', 60.0);
 	$redis = redis();
-	$offset = time() - (int) $redis->must('TIME')[0];
-	tell($offset);
+	$other = (new RedisLock\Client($dsns, prefix()))->lock('clock', 60.0);
+	hear();
+	tell($other->acquire(600.0) && $other->release());
 	hear();
 	$wrong = 0;
 	for ($i = 0; $i < $acquisitions; $i++) {
@@ -40,12 +37,12 @@ $code = <<<'PHP'
 	PHP;
 $workers = [];
 foreach ([0, 300, -300, 3600, -86400, 45, -45, 0] as $offset) {
-	faketime($offset);
-	$workers[] = [$offset, new Worker($code, [$quorum->dsns(), ACQUISITIONS])];
+	$clock = new WallClock($offset);
+	$workers[] = [$offset, $clock->inPhp(fn () => new Worker($code, [$quorum->dsns(), ACQUISITIONS])), $clock];
 }
-faketime(null);
 foreach ($workers as [$offset, $worker]) {
-	between($offset - 5, $offset + 5, $worker->hear(), "the clock of this worker is $offset s off");
+	$ahead = clock_of_extension($quorum, fn () => $worker->ask('clock'));
+	between($offset - 10, $offset + 10, $ahead, "the clock of this worker's extension is $offset s off");
 }
 foreach ($workers as [, $worker]) {
 	$worker->tell('go');

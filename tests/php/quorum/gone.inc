@@ -9,8 +9,6 @@ declare(strict_types=1);
 require_once __DIR__ . '/quorum.inc';
 
 const LONG = 60.0;
-/** For a busy machine. */
-const SLACK = 15.0;
 
 /**
  * A minority of the nodes goes while a lock is held, and comes back.
@@ -45,7 +43,7 @@ function minority_gone(string $what, Quorum $quorum, array $gone, callable $conn
 		same(true, $attached->release(), "$what: and release()");
 		same(true, $before->release(), "$what: what was held before is given back");
 	});
-	between(0.0, SLACK, $took, "$what: none of it waits for the nodes that are gone");
+	lasts(0.0, SLACK, $took, "$what: none of it waits for the nodes that are gone");
 
 	$times = [];
 	$last = 0;
@@ -58,14 +56,14 @@ function minority_gone(string $what, Quorum $quorum, array $gone, callable $conn
 		});
 	}
 	sort($times);
-	between(0.0, 1.0, $times[50], "$what: 100 cycles work, typically in no time");
-	between(0.0, SLACK, $times[99], "$what: and always without waiting for the nodes that are gone");
+	lasts(0.0, 1.0, $times[50], "$what: 100 cycles work, typically in no time");
+	lasts(0.0, SLACK, $times[99], "$what: and always without waiting for the nodes that are gone");
 	$held = $client->lock('held', $lease);
 	check($held->acquire() > 0, "$what: acquire()");
 	$quorum->waitHeld(count($there), 'held', $there);
 	same(null, $client->lock('held')->acquire(0.1), "$what: excludes others");
 	$quick = seconds(fn () => same('result', $client->lock('job')->synchronized(fn () => 'result'), "$what: synchronized()"));
-	between(0.0, SLACK, $quick, "$what: does not wait either");
+	lasts(0.0, SLACK, $quick, "$what: does not wait either");
 
 	$mend();
 	same(true, $held->renew(), "$what: when they are back, what is held is renewed");
@@ -90,7 +88,7 @@ function never_seen(string $what, array $dsns): void
 		PHP, $dsns);
 	[$said, $took] = $worker->hear();
 	same([true, true, true, true], $said, "$what: acquire(), renew(), contention, release()");
-	between(0.0, SLACK, $took, "$what: without waiting for them");
+	lasts(0.0, SLACK, $took, "$what: without waiting for them");
 	same(['output' => '', 'status' => 0], $worker->end(), "$what: it ends well");
 }
 
@@ -160,7 +158,7 @@ function majority_gone(string $what, Quorum $quorum, array $gone, array $dsns, a
 	foreach ($callers as $name => $caller) {
 		$seen = $caller->hear();
 		same(RedisLock\QuorumException::class, $seen['thrown'], "$what: $name is a QuorumException");
-		between($certain ? 0.0 : min(0.1, $timeout), $timeout + SLACK, $seen['seconds'], "$what: $name: within the timeout");
+		lasts($certain ? 0.0 : min(0.1, $timeout), $timeout + SLACK, $seen['seconds'], "$what: $name: within the timeout");
 		$named = array_keys($seen['errors'] ?? []);
 		sort($named);
 		$inService = $name === 'initializeQuorum()' ? array_map($quorum->address(...), $there) : [];

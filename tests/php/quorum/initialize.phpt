@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/quorum.inc';
+require __DIR__ . '/../include/timed.inc';
 
 foreach ([3, 5] as $count) {
 	$on = "$count nodes";
@@ -23,7 +24,7 @@ foreach ([3, 5] as $count) {
 	same(0, $quorum->held('job'), "$on: nothing was granted");
 	$begin = hrtime(true);
 	throws(RedisLock\QuorumException::class, fn () => $quorum->client(retryFor: 0.5)->lock('job')->acquire(30.0), "$on: and does not wait for the end of it", SITS_OUT);
-	between(0.0, 8.0, (hrtime(true) - $begin) / 1e9, "$on: for longer than failures are retried");
+	lasts(0.0, 8.0, (hrtime(true) - $begin) / 1e9, "$on: for longer than failures are retried");
 
 	// One cannot be reached: no node is changed.
 	$before = $states();

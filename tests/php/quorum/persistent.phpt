@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../faults/web.inc';
 require __DIR__ . '/quorum.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $quorum = Quorum::start(5);
 $web = new WebServer(<<<'PHP'
@@ -61,7 +62,7 @@ between(3, 5, $quorum->held('by hand'), 'on the nodes');
 $quorum->stop(2);
 for ($i = 0; $i < 10; $i++) {
 	$took = seconds(fn () => same('true', $get("hung $i", ['persistent' => 1]), "a node hangs, $i: a request"));
-	between(0.0, 3.0, $took, "a node hangs, $i: is served");
+	lasts(0.0, 3.0, $took, "a node hangs, $i: is served");
 	$quorum->waitHeld(0, "hung $i", [0, 1, 3, 4]);
 }
 $quorum->cont(2);

@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/quorum.inc';
+require __DIR__ . '/../include/timed.inc';
 
 foreach ([[3, false], [5, true]] as [$count, $tcp]) {
 	$quorum = Quorum::start($count, $tcp);
@@ -39,7 +40,7 @@ foreach ([[3, false], [5, true]] as [$count, $tcp]) {
 	$other = $client->lock('job');
 	same(null, $other->acquire(), "$on: somebody else gets null");
 	$waited = seconds(fn () => same(null, $other->acquire(0.3), "$on: also after a wait"));
-	between(0.3, 5.0, $waited, "$on: which lasts to its end");
+	lasts(0.3, 5.0, $waited, "$on: which lasts to its end");
 	throws(RedisLock\NotAcquiredException::class, fn () => $other->synchronized(fn () => throw new Exception('called')), "$on: synchronized() does not call", 'another object of this process holds it');
 	throws(RedisLock\RedisLockError::class, fn () => $lock->acquire(), "$on: acquire() while held");
 	throws(RedisLock\RedisLockError::class, fn () => $lock->attach('x'), "$on: attach() while held");

@@ -9,6 +9,7 @@ posix
 --FILE--
 <?php
 require __DIR__ . '/quorum.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $quorum = Quorum::start(5);
 $code = <<<'PHP'
@@ -63,7 +64,7 @@ foreach (['$lock->acquire(600.0);', '$lock->acquire(600.0, "owner");', '$lock->s
 		});
 	}
 	sort($times);
-	between(0.0, 0.2, $times[5], "$call: handlers run promptly, and the wait goes on");
+	lasts(0.0, 0.2, $times[5], "$call: handlers run promptly, and the wait goes on");
 	$waiter->signal('USR1');
 	same(['as planned', true, false], $waiter->hear(), "$call: the exception of the handler ends the wait");
 	same(true, $holder->renew(), "$call: the holder is undisturbed");
@@ -88,7 +89,7 @@ foreach ($calls as $call) {
 		$waiter->signal('USR1');
 		same(['as planned', true, false], $waiter->hear(), "$call: the exception of the handler ends the call");
 	});
-	between(0.0, 3.0, $took, "$call: promptly");
+	lasts(0.0, 3.0, $took, "$call: promptly");
 	$quorum->waitHeld(0, 'job', [1, 3]);
 	$quorum->cont(0, 2, 4);
 	$quorum->waitHeld(0, 'job');
@@ -129,15 +130,14 @@ $holder->release();
 same(true, $waiter->hear(), 'a handler with locks: the wait goes on well');
 same(['output' => '', 'status' => 0], $waiter->end(), 'a handler with locks: it ends well');
 
-// A fatal error in a handler, while two nodes have granted the lock.
+// A fatal error in a handler, while two nodes have granted the lock. Its leaks are PHP's.
+putenv('ASAN_OPTIONS=' . getenv('ASAN_OPTIONS') . ':detect_leaks=0');
 $waiter = new Worker(<<<'PHP'
 	$client = new RedisLock\Client($argument, prefix(), timeout: 60.0);
 	$client->inspect('job');
 	pcntl_async_signals(true);
 	pcntl_signal(SIGUSR1, function () {
-		ini_set('display_errors', '0');
-		ini_set('memory_limit', '4M');
-		str_repeat('x', 100_000_000);
+		eval(FATAL_ERROR);
 	});
 	tell('begins');
 	hear();
@@ -148,7 +148,7 @@ $quorum->stop(0, 2, 4);
 $waiter->tell('go');
 $quorum->waitHeld(2, 'job', [1, 3]);
 $waiter->signal('USR1');
-same(255, $waiter->end()['status'], 'a fatal error: ends the process');
+same(255, $waiter->endFatally()['status'], 'a fatal error: ends the process');
 $quorum->waitHeld(0, 'job', [1, 3]);
 $quorum->cont(0, 2, 4);
 $quorum->waitHeld(0, 'job');

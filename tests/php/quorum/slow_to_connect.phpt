@@ -8,8 +8,8 @@ redislock
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
 require __DIR__ . '/quorum.inc';
+require __DIR__ . '/../include/timed.inc';
 
-const SLACK = 3.0;
 const SLOW = [1, 3];
 
 // In the place of two nodes: somebody who accepts and says nothing; somebody with a full backlog; an address whose name
@@ -64,10 +64,10 @@ foreach (['accepts and says nothing', 'a full backlog', 'a name that nobody know
 				$usual[] = $cycle($healthy->lock('other job', 30.0));
 			}
 			sort($usual);
-			between(0.0, SLACK, $took[0], "$on: not even the first call waits for them");
-			between(0.0, SLACK, max($took), "$on: and none of the others");
+			lasts(0.0, SLACK, $took[0], "$on: not even the first call waits for them");
+			lasts(0.0, SLACK, max($took), "$on: and none of the others");
 			sort($took);
-			between(0.0, 0.05 + 2 * $usual[25], $took[25], "$on: typically no time at all");
+			lasts(0.0, 0.05 + 2 * $usual[25], $took[25], "$on: typically no time at all");
 			unset($dead);
 		}
 	}
@@ -80,7 +80,7 @@ $proxy->onReply('INFO', 'delay', ms: 300);
 $client = new RedisLock\Client($dsns, $quorum->prefix, connectTimeout: 60.0, timeout: 60.0);
 $lock = $client->lock('job', 30.0);
 $took = seconds(fn () => check($lock->acquire() > 0, 'the log-in of one node takes 300 ms: acquire()'));
-between(0.0, SLACK, $took, 'it is not waited for');
+lasts(0.0, SLACK, $took, 'it is not waited for');
 $lock->release();
 $quorum->waitUsed($client, 'it is used as soon as it is there');
 check(true, 'it is used as soon as it is there');

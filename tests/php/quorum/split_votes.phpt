@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
 require __DIR__ . '/quorum.inc';
+require __DIR__ . '/../include/timed.inc';
 
 // Two clients, each of them nearer to one half of four nodes: whenever they begin together, each gets its half and
 // nobody a majority.
@@ -49,7 +50,7 @@ foreach ($workers as $number => $worker) {
 	$waits = $worker->hear();
 	same(TURNS, is_array($waits) ? count($waits) : $waits, "client $number: it gets the lock each time");
 	sort($waits);
-	between(0.0, 1.5, $waits[TURNS / 2], "client $number: typically soon");
+	lasts(0.0, 1.5, $waits[TURNS / 2], "client $number: typically soon");
 	between(0.0, 20.0, $waits[TURNS - 1], "client $number: and always before long");
 	same(['output' => '', 'status' => 0], $worker->end(), "client $number: it ends well");
 }

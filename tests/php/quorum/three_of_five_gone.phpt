@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
 require __DIR__ . '/gone.inc';
+require __DIR__ . '/../include/timed.inc';
 
 const CLASSES = [RedisLock\ConnectionException::class, RedisLock\UncertainException::class];
 const PASSWORD = 'correct-horse-battery';
@@ -41,12 +42,12 @@ $held = $client->lock('held', 30.0);
 $held->acquire();
 foreach ($proxies as $proxy) {
 	$proxy->onCommand('*', 'swallow', times: 0);
-	$proxy->onConnect('ignore', times: 0);
+	$proxy->onConnect('ignore', times: 0, optional: true);
 }
 $addresses = array_map(fn (FaultProxy $proxy) => $proxy->socket, $proxies);
 for ($i = 0; $i < 5; $i++) {
 	$took = seconds(fn () => quorum_error(array_values($addresses), fn () => $client->lock('job')->acquire(), "swallowed, $i", CLASSES));
-	between(0.9, 1.0 + SLACK, $took, "swallowed, $i: within the timeout");
+	lasts(0.9, 1.0 + SLACK, $took, "swallowed, $i: within the timeout");
 }
 throws(RedisLock\QuorumException::class, fn () => $held->renew(), 'swallowed: renew()');
 same(true, $held->isHeld(), 'swallowed: the lease from before stands');
@@ -56,7 +57,7 @@ check(true, 'swallowed: nothing is left locked on the others');
 // A wait does not hide an outage for longer than retryFor, and not at all without a wait.
 $client = new RedisLock\Client($dsns, $quorum->prefix, timeout: 1.0, retryFor: 0.5);
 $took = seconds(fn () => quorum_error(array_values($addresses), fn () => $client->lock('job')->acquire(30.0), 'with a wait', CLASSES));
-between(0.5, 0.5 + 2 * 1.0 + SLACK, $took, 'with a wait: it is tried again for as long as retryFor says');
+lasts(0.5, 0.5 + 2 * 1.0 + SLACK, $took, 'with a wait: it is tried again for as long as retryFor says');
 // And when they come back within it, the wait goes on well.
 $client = new RedisLock\Client($dsns, $quorum->prefix, connectTimeout: 0.2, timeout: 0.2, retryFor: 30.0);
 $worker = new Worker(<<<'PHP'
@@ -81,7 +82,7 @@ $client = new RedisLock\Client($dsns, $quorum->prefix, timeout: LONG);
 $took = seconds(function () use ($quorum, $client, &$thrown): void {
 	$thrown = quorum_error(array_map($quorum->address(...), [0, 1, 2, 3]), fn () => $client->lock('job')->acquire(), 'different reasons');
 });
-between(0.0, SLACK, $took, 'different reasons: at once');
+lasts(0.0, SLACK, $took, 'different reasons: at once');
 $errors = array_map(fn (int $i) => $thrown->errors[$quorum->address($i)] ?? null, [0, 1, 2, 3]);
 same(RedisLock\ConnectionException::class, get_class($errors[0]), 'killed: it cannot be reached');
 check(($errors[1] instanceof RedisLock\ConnectionException || $errors[1] instanceof RedisLock\UncertainException)

@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
 require __DIR__ . '/gone.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $ways = [
 	'killed' => [
@@ -42,7 +43,7 @@ never_seen('refused from the beginning', $quorum->dsns());
 $quorum = Quorum::start(5);
 $proxies = [1 => FaultProxy::before($quorum->nodes[1], tcp: true), 4 => FaultProxy::before($quorum->nodes[4], tcp: true)];
 $dsns = array_replace($quorum->dsns(), array_map(fn (FaultProxy $proxy) => $proxy->tcpDsn(), $proxies));
-$swallow = fn () => array_map(fn (FaultProxy $proxy) => [$proxy->onCommand('*', 'swallow', times: 0), $proxy->onConnect('ignore', times: 0)], $proxies);
+$swallow = fn () => array_map(fn (FaultProxy $proxy) => [$proxy->onCommand('*', 'swallow', times: 0), $proxy->onConnect('ignore', times: 0, optional: true)], $proxies);
 minority_gone(
 	'connections that lead nowhere',
 	$quorum,
@@ -52,7 +53,7 @@ minority_gone(
 	fn () => array_map(fn (FaultProxy $proxy) => $proxy->clear(), $proxies),
 	5.0,
 );
-$swallow();
+array_map(fn (FaultProxy $proxy) => $proxy->onConnect('ignore', times: 0), $proxies);
 never_seen('swallowed from the beginning', $dsns);
 done();
 ?>

@@ -14,12 +14,16 @@ if (namespace_command() === null) {
 <?php
 require __DIR__ . '/gone.inc';
 require __DIR__ . '/../faults/namespace.inc';
+require __DIR__ . '/../include/timed.inc';
 
 enter_namespace();
 
 $quorum = Quorum::start(5, tcp: true);
 $drop = fn (int ...$gone) => array_map(fn (int $i) => run_or_fail("iptables -A INPUT -p tcp --dport {$quorum->nodes[$i]->port} -j DROP"), $gone);
-$mend = fn () => run_or_fail('iptables -F');
+$mend = function (): void {
+	require_dropped_packets();
+	run_or_fail('iptables -F');
+};
 minority_gone('connections that are there', $quorum, [0, 3], fn () => $quorum->client(connectTimeout: 1.0, timeout: 1.0), fn () => $drop(0, 3), $mend, 12.0);
 
 // A process that has never seen them.

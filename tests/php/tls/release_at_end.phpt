@@ -16,7 +16,7 @@ const ENDS = [
 	'end of the script' => '',
 	'exit' => 'exit(0);',
 	'uncaught exception' => 'ini_set("display_errors", "0"); throw new Exception("as planned");',
-	'fatal error' => 'ini_set("display_errors", "0"); ini_set("memory_limit", "8M"); str_repeat("x", 100_000_000);',
+	'fatal error' => FATAL_ERROR,
 ];
 foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	$ca = new Authority();
@@ -24,7 +24,7 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	$redis = $server->connect();
 	$dsn = tls_dsn($server, ['cafile' => $ca->file, 'connect_timeout' => 20]);
 	foreach (ENDS as $how => $end) {
-		foreach (['1' => 'persistent', '0' => 'not persistent'] as $persistent => $kind) {
+		foreach ([1 => 'persistent', 0 => 'not persistent'] as $persistent => $kind) {
 			$worker = new Worker(<<<PHP
 				\$lock = (new RedisLock\\Client(\$argument, 'test:', timeout: 20.0))->lock('job', 600.0);
 				\$lock->acquire() > 0 || exit(1);
@@ -34,9 +34,11 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 				PHP, $dsn, ['redislock.persistent' => $persistent]);
 			same('held', $worker->hear(), "$version, $kind, $how: held");
 			// The connection that it has is gone: the release needs a handshake of its own.
-			$persistent === '0' && $redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
+			if ($kind === 'not persistent') {
+				$redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes') > 0 || throw new RuntimeException('no connection was closed');
+			}
 			$worker->tell('go');
-			$how === 'unset' || $worker->end();
+			$how === 'unset' || ($end === FATAL_ERROR ? $worker->endFatally() : $worker->end());
 			wait_until(fn () => $redis->must('EXISTS', 'test:job') === 0, "$version, $kind, $how: given back");
 			check(true, "$version, $kind, $how: given back");
 			unset($worker);

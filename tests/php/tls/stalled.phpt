@@ -7,11 +7,10 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/tls.inc';
+require __DIR__ . '/../include/timed.inc';
 
 const TIMEOUT = 0.5;
 const WAIT = 1.0;
-/* For a busy machine. What has no deadline of its own takes very much longer. */
-const SLACK = 5.0;
 
 /** A listener that takes every connection, and says of each in turn what came of it. Returns its port. */
 function listener(string $treat): array
@@ -62,7 +61,7 @@ foreach ($treatments as $what => $treat) {
 		foreach ($calls as $call => [$wait, $do]) {
 			$begin = hrtime(true);
 			throws(RedisLock\ConnectionException::class, $do, "$what, $limit: $call", "127.0.0.1:$port", 'no connection within');
-			between(0.0, $wait + 2 * TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$what, $limit: $call within its budget");
+			lasts(0.0, $wait + 2 * TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, "$what, $limit: $call within its budget");
 		}
 	}
 	same(['output' => '', 'status' => 0], $worker->end(), "$what: the listener ends");
@@ -78,7 +77,7 @@ $client = new RedisLock\Client(tls_dsn($server, ['cafile' => $ca->file]), 'test:
 $server->signal('STOP');
 $begin = hrtime(true);
 throws(RedisLock\UncertainException::class, fn () => $client->lock('other')->acquire(), 'stopped: sent on the session, and then a handshake without answer');
-between(0.0, 2 * TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, 'stopped: within its budget');
+lasts(0.0, 2 * TIMEOUT + SLACK, (hrtime(true) - $begin) / 1e9, 'stopped: within its budget');
 $server->signal('CONT');
 same(true, $lock->release(), 'continued: all is well');
 done();

@@ -6,31 +6,20 @@ redislock
 <?php
 require __DIR__ . '/skipif.inc';
 require __DIR__ . '/../include/skipif_slow.inc';
-require __DIR__ . '/../quorum/faketime.inc';
-if (faketime() === null) {
-	die('skip there is no libfaketime');
-}
-if (getenv('SKIP_ASAN')) {
-	die('skip libfaketime does not go with the sanitizers');
-}
+require __DIR__ . '/../faults/clock.inc';
+c_compiler() !== null || die('skip needs a C compiler');
 ?>
 --FILE--
 <?php
 require __DIR__ . '/tool.inc';
-require __DIR__ . '/../quorum/faketime.inc';
+require __DIR__ . '/../faults/clock.inc';
 require __DIR__ . '/../quorum/quorum.inc';
 
 $single = RedisServer::start(['appendonly' => 'yes']);
 $quorum = Quorum::start(3);
 // The tool's clock is wrong, the servers' are right.
-$at = function (int $offset, array $servers): array {
-	faketime($offset);
-	try {
-		return doctor([], ['REDISLOCK_SERVERS' => implode(',', $servers)]);
-	} finally {
-		faketime();
-	}
-};
+$at = fn (int $offset, array $servers): array => (new WallClock($offset))
+	->inPhp(fn () => doctor([], ['REDISLOCK_SERVERS' => implode(',', $servers)]));
 found($at(-30, [$single->dsn()]), 'clock', 'hint', 'one server ahead', 'ahead of');
 found($said = $at(3600, [$single->dsn()]), 'clock', 'hint', 'one server far behind', 'behind');
 same(0, $said['status'], 'on one server it matters for nothing');

@@ -62,5 +62,5 @@ foreach (['REDISLOCK_SERVERS=' => 'warning', 'A=1' => 'hint'] as $variables => $
 	check($found[0]['severity'] === $severity && str_contains($found[0]['what'], 'localhost'), $severity, it: $found);
 }
 done();
---EXPECTF--
-%d checks passed
+--EXPECT--
+111 checks passed

@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $queue = new Queue();
 $queue->redis->must('ACL', 'SETUSER', 'app', 'on', '>secret', '~*', '+@all', '-blpop');
@@ -34,7 +35,7 @@ $monitor = $queue->server->connect();
 $monitor->must('MONITOR');
 $got = $worker->ask(1.5);
 same(null, $got['fence'], 'held: null');
-between(1.5, 6.5, $got['passed'], 'at the end of the wait');
+lasts(1.5, 6.5, $got['passed'], 'at the end of the wait');
 same(1, $got['polling'], 'it is counted once');
 // Pauses from 5 to 250 ms: some 16 tries, and more than 54 never happened in 20,000 simulated waits.
 between(4, 70, $queue->commands(), 'it polls, with pauses that grow');

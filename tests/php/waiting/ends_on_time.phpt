@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $queue = new Queue();
 $holder = $queue->server->client(prefix())->lock('job', 60.0);
@@ -35,7 +36,7 @@ foreach ([[0.05, 4], [0.7, 4], [4.0, 13]] as [$wait, $most]) {
 	$queue->redis->must('PING');
 	same(null, $got['fence'], "$wait s: null");
 	// The upper bounds only say that it ends and sleeps: machines that test are slow at times.
-	between($wait, $wait + 5.0, $got['passed'], "$wait s: not before the deadline");
+	lasts($wait, $wait + 5.0, $got['passed'], "$wait s: not before the deadline");
 	between(0.0, 0.25 * $wait + 0.1, $got['cpu'], "$wait s: CPU time");
 	// The BLPOP that was given up is not counted everywhere. The shortest wait can be over after its first try.
 	between($wait < 0.1 ? 1 : ($queue->countsBlocked() ? 3 : 2), $most, $queue->commands(), "$wait s: commands");

@@ -10,6 +10,7 @@ posix
 <?php
 require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
+require __DIR__ . '/../include/timed.inc';
 
 const ROUNDS = 30;
 $queue = new Queue();
@@ -59,7 +60,7 @@ for ($i = 0; $i < ROUNDS; $i++) {
 	$holder = null;
 	$begin = hrtime(true);
 	posix_kill($leaver->pid, SIGUSR1);
-	$admin->read();
+	$admin->read() === 'OK' || throw new RuntimeException('the server has not slept');
 	[$outcome, $leaving] = $leaver->hear();
 	$left += $outcome === 'enough' ? 1 : 0;
 	[$got, $at] = $other->hear();
@@ -72,7 +73,7 @@ for ($i = 0; $i < ROUNDS; $i++) {
 check($left > ROUNDS / 2, 'it left by the exception', left: $left);
 // Without the server's confirmation a third of them did. On a machine that is busy one or the other may not come within
 // the time that a waiter takes to leave.
-check($late <= 3, 'the one behind it did not have to wait for the end of a reservation', late: $late);
+lasts(0, 3, $late, 'the one behind it did not have to wait for the end of a reservation');
 $leaver->tell('end');
 same(false, $leaver->hear(), 'it holds nothing');
 $other->tell('end');

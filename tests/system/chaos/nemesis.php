@@ -94,12 +94,17 @@ final class Nemesis
 					? ["SELECT pid FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()", 'SELECT pg_terminate_backend(%d)']
 					: ['SELECT id FROM information_schema.PROCESSLIST WHERE id <> CONNECTION_ID() AND user = SUBSTRING_INDEX(USER(), "@", 1)', 'KILL %d'];
 				$others = $this->db->query($list)->fetchAll(PDO::FETCH_COLUMN);
+				$cut = false;
 				foreach (array_slice($this->dice->shuffleArray($others), 0, 2) as $other) {
 					try {
-						$this->db->exec(sprintf($end, $other));
+						$result = $this->db->query(sprintf($end, $other));
+						$cut = $result->columnCount() === 0 || $result->fetchColumn() || $cut;
 					} catch (PDOException) {
 						// It has ended by itself.
 					}
+				}
+				if (!$cut) {
+					return;
 				}
 				break;
 		}
