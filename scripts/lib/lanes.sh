@@ -7,6 +7,8 @@ declare -A lane_pid=()
 start_lane() {
 	run_in_lane "$@" &
 	lane_pid[$1]=$!
+	# Before a release the timed tests run on every platform, and need the machine for themselves.
+	[ -z "${TEST_LONG:-}" ] || finish_lanes
 }
 
 run_in_lane() {

@@ -47,9 +47,46 @@ use_polyfill() {
 	done < <(grep -v '^\(#\|$\)' "$root/integrations/polyfill/tests/phpt-cannot")
 }
 
-# run_phpt VARIANT SO PHP LABEL: the whole suite. It runs in a copy, because run-tests.php writes beside the tests.
+# The tests that bound a duration, as tests/php/include/timed.inc says.
+is_timed() { grep -qF include/timed.inc "$1"; }
+
+# The tests of memory and the others that leave something out under the sanitizers, and those that do not run there.
+asan_is_not_enough() {
+	[[ $1 =~ /tests/php/(tool/|deployments/|faults/random_rounds) ]] ||
+		grep -qE '(TEST|SKIP)_ASAN|FATAL_ERROR|memory_(get|limit)' "$1"
+}
+
+# is_chosen VARIANT PART FILE: whether this PHPT runs. PART is timed, untimed, beside-asan (untimed, and only what
+# the run under the sanitizers does not show) or all.
+is_chosen() {
+	local variant=$1 part=$2 file=$3 name=${3##*/tests/php/}
+	[[ $name != deployments/* || -n ${TEST_DEPLOYMENTS:-} ]] || return 1
+	[[ -z ${TEST_WITHOUT:-} || ! tests/php/$name =~ $TEST_WITHOUT ]] || return 1
+	if [[ -n ${TEST_SLOW:-} && ! $name =~ $TEST_SLOW ]] && grep -qF skipif_slow.inc "$file"; then return 1; fi
+	case $part in
+		timed) is_timed "$file" || return 1 ;;
+		untimed) ! is_timed "$file" || return 1 ;;
+		beside-asan) ! is_timed "$file" && asan_is_not_enough "$file" || return 1 ;;
+	esac
+	case $variant:$name in
+		# The tool is PHP, and a test of it is a process after another, each slow to start under the sanitizers.
+		asan:tool/*) return 1 ;;
+		# What has one or two processes. The rest measures time, which valgrind stretches, or takes an hour; what matters
+		# there is in tests/php/faults/under_valgrind.
+		valgrind:acquire/after_own_expiry.phpt | valgrind:synchronized/lost.phpt) return 1 ;;
+		valgrind:acquire/* | valgrind:arguments/* | valgrind:inspect/*) ;;
+		valgrind:objects/* | valgrind:secrets/* | valgrind:synchronized/*) ;;
+		valgrind:tls/mistaken.phpt | valgrind:ownership/renew.phpt) ;;
+		valgrind:*) return 1 ;;
+		arm64:*) is_arm64_test "tests/php/$name" ;;
+	esac
+}
+
+# run_phpt VARIANT SO PHP LABEL [PART]: the suite, or a part as for is_chosen. Only the part "timed" checks upper bounds on
+# durations, so nothing may run beside it. The suite runs in a copy, because run-tests.php writes beside the tests.
 run_phpt() {
-	local variant=$1 so=$2 php=$3 label=$4 copy=$build_root/phpt-$1 options tests status=0 file
+	local variant=$1 so=$2 php=$3 label=$4 part=${5:-all} copy=$build_root/phpt-$1 options tests status=0 file busy=1
+	[ "$part" != timed ] || copy+=-timed busy=''
 	rm -rf "$copy"
 	mkdir -p "$copy/tests"
 	cp -R "$root/bin" "$root/tool" "$root/man" "$copy"
@@ -60,24 +97,10 @@ run_phpt() {
 	# That PHP has other files than this machine's.
 	[ "$variant" != arm64 ] || options=(-n -d "extension=$so" -d extension=posix)
 	mapfile -t -O ${#options[@]} options < <(variant_options "$variant")
-	mapfile -t tests < <(cd "$copy" && find tests -name '*.phpt' | sort)
+	mapfile -t tests < <(find "$copy/tests" -name '*.phpt' | sort)
 	local chosen=()
 	for file in "${tests[@]}"; do
-		[[ $file != tests/php/deployments/* || -n ${TEST_DEPLOYMENTS:-} ]] || continue
-		[[ -z ${TEST_WITHOUT:-} || ! $file =~ $TEST_WITHOUT ]] || continue
-		# The tool is PHP, and a test of it is a process after another, each slow to start under the sanitizers.
-		case $variant:$file in
-			asan:tests/php/tool/*) continue ;;
-			# What has one or two processes. The rest measures time, which valgrind stretches, or takes an hour; what matters
-			# there is in tests/php/faults/under_valgrind.
-			valgrind:tests/php/acquire/after_own_expiry.phpt | valgrind:tests/php/synchronized/lost.phpt) continue ;;
-			valgrind:tests/php/acquire/* | valgrind:tests/php/arguments/* | valgrind:tests/php/inspect/*) ;;
-			valgrind:tests/php/objects/* | valgrind:tests/php/secrets/* | valgrind:tests/php/synchronized/*) ;;
-			valgrind:tests/php/tls/mistaken.phpt | valgrind:tests/php/ownership/renew.phpt) ;;
-			valgrind:*) continue ;;
-			arm64:*) is_arm64_test "$file" || continue ;;
-		esac
-		! wanted "$label: ${file#tests/php/}" || chosen+=("$copy/$file")
+		if wanted "$label: ${file##*/tests/php/}" && is_chosen "$variant" "$part" "$file"; then chosen+=("$file"); fi
 	done
 	[ ${#chosen[@]} -gt 0 ] || return 0
 	mapfile -t chosen < <(slow_first "${chosen[@]}")
@@ -97,14 +120,16 @@ run_phpt() {
 	one_test_at_a_time | without_retries | with_times >"$work/run-tests.php"
 	# A test that is interrupted cannot clean up; what it has made goes with $work. A short name: sockets have few bytes for it.
 	mkdir -p "$work/t"
-	local runner=(env TMPDIR="$work/t" TEST_TIMES="$copy/times" "$(php_binary)" -n "$work/run-tests.php" -q -p "$php" "${options[@]}" --set-timeout "$limit"
-		--show-diff --no-color --no-progress -g FAIL,SKIP,BORK,WARN,LEAK,XFAIL,XLEAK)
+	local runner=(env TMPDIR="$work/t" TEST_TIMES="$copy/times" TEST_BUSY="$busy" "$(php_binary)" -n "$work/run-tests.php" -q
+		-p "$php" "${options[@]}" --set-timeout "$limit" --show-diff --no-color --no-progress -g FAIL,SKIP,BORK,WARN,LEAK,XFAIL,XLEAK)
 	# Tests mostly wait for processes and servers, so more of them than processors.
 	run_child announcing_failures "$label" "${runner[@]}" -j"${TEST_JOBS:-$(($(nproc) * 4))}" -W "$work/phpt.tsv" \
 		"${chosen[@]}" || status=$?
 	unset TEST_PHP_SRCDIR TEST_ASAN SKIP_ASAN VALGRIND_OPTS
 
 	take_phpt_results "$label" "$copy"
+	printf '   the longest, in seconds of the clock and of the processors; all are in %s\n' "$copy/times"
+	sort -rn "$copy/times" | sed -n '1,3s/^/   /p' || true
 	local counted
 	counted=$(wc -l <"$work/phpt.tsv")
 	if [ "$counted" -ne "${#chosen[@]}" ]; then
@@ -128,7 +153,8 @@ one_test_at_a_time() { sed 's/count(\$files) <=\{0,1\} \$batchSize/count($files)
 
 # with_times: filters run-tests.php, so that it appends each test's seconds, its processor seconds and its name to TEST_TIMES.
 with_times() {
-	sed 's/\$result = run_test(/$result = run_timed_test(/'
+	# It must also wait for its workers, or their time would be missing from the group's.
+	sed 's/\$result = run_test(/$result = run_timed_test(/; s/proc_terminate(\$child);/& proc_close($child);/'
 	cat <<-'PHP'
 		function run_timed_test(string $php, $file, array $env): string
 		{
