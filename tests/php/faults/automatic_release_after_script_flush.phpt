@@ -31,7 +31,7 @@ foreach (['destructor' => 'unset($lock);', 'end of the process' => '', 'fatal er
 	$redis->must('SCRIPT', 'FLUSH');
 	$proxy->forget();
 	$worker->tell('end');
-	$how === 'fatal error' ? $worker->endFatally() : $worker->end();
+	$worker->end(fatally: $how === 'fatal error');
 	$proxy->waitAnswered('release', 1);
 	same(['release'], $proxy->names(), "$how: one command, and no answer was waited for");
 	same('EVAL', $proxy->log()[0]['words'][0], "$how: the script as a text, so nothing could be missing");

@@ -71,7 +71,9 @@ foreach (['unix socket' => $server->dsn(), 'TCP' => $server->tcpDsn()] as $where
 	];
 	foreach ($ends as $how => [$code, $exits]) {
 		$status = $fork($code);
-		$how === 'a fatal error' && $status === 0 && throw new RuntimeException('no fatal error');
+		if ($how === 'a fatal error' && $status === 0) {
+			throw new RuntimeException('no fatal error');
+		}
 		same($exits, pcntl_wifexited($status), "$where, $how: that is how it ended");
 		same([], $calls(), "$where, $how: it sent nothing");
 		same($own, $ids(), "$where, $how: the connection of the parent is open, and no other");

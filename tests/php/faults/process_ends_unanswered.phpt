@@ -41,7 +41,7 @@ foreach ($ends as $how => $code) {
 		eval($code);
 		PHP, [$proxy->dsn(), $how, $code]);
 	same('unknown', $worker->hear(), "$how: both sends stay without an answer");
-	$how === 'a fatal error' ? $worker->endFatally() : $worker->end();
+	$worker->end(fatally: $how === 'a fatal error');
 	// Only what was held when the process was there: the rest has come through.
 	same(2, $proxy->release(), "$how: two are late");
 	$proxy->waitAnswered('acquire', 2);

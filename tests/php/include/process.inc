@@ -136,23 +136,19 @@ final class Worker
 	/**
 	 * Waits for the end of the worker.
 	 *
+	 * @param bool $fatally it must die of FATAL_ERROR or of its memory limit, and display that
 	 * @return array{output: string, status: int} what it still said, and its exit status; 128 + number for a signal
 	 */
-	public function end(): array
+	public function end(bool $fatally = false): array
 	{
 		$this->ended = true;
 		fclose($this->pipes[0]);
 		$output = stream_get_contents($this->pipes[1]);
 		fclose($this->pipes[1]);
+		if ($fatally && !preg_match('/Fatal error: +(Allowed memory size|Cannot redeclare)/', $output)) {
+			throw new RuntimeException("no fatal error: $output");
+		}
 		return ['output' => $output, 'status' => exit_status($this->process)];
-	}
-
-	/** As end(), for a worker that must die of FATAL_ERROR or of its memory limit. It needs display_errors. */
-	public function endFatally(): array
-	{
-		$ended = $this->end();
-		$isFatal = preg_match('/Fatal error: +(Allowed memory size|Cannot redeclare)/', $ended['output']);
-		return $isFatal ? $ended : throw new RuntimeException("no fatal error: $ended[output]");
 	}
 
 	public function __destruct()

@@ -9,9 +9,8 @@ declare(strict_types=1);
 require_once __DIR__ . '/server.inc';
 
 /** Code that ends in a fatal error. The sanitizers replace PHP's memory manager, and with it the memory limit. */
-define('FATAL_ERROR', getenv('TEST_ASAN')
-	? 'eval("function twice() {} function twice() {}");'
-	: 'ini_set("memory_limit", "8M"); str_repeat("x", 100_000_000);');
+const FATAL_ERROR = 'if (getenv("TEST_ASAN")) { eval("function twice() {} function twice() {}"); }'
+	. ' ini_set("memory_limit", "8M"); str_repeat("x", 100_000_000);';
 
 /** The path of the unix socket of the shared server. */
 function shared_socket(): string

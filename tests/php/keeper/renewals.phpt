@@ -111,7 +111,9 @@ $code = <<<'PHP'
 	chmod($argument, 0777);
 	$client = new RedisLock\Client("unix://$argument", prefix());
 	posix_setrlimit(POSIX_RLIMIT_NPROC, 1, 1);
-	posix_getuid() === 0 && posix_setuid(65533);
+	if (posix_getuid() === 0) {
+		posix_setuid(65533);
+	}
 	try {
 		$client->lock('none', 600.0, false, renewFor: 600.0)->acquire();
 	} catch (RedisLock\RedisLockException $thrown) {

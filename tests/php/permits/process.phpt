@@ -28,7 +28,7 @@ foreach (['read', '2/3'] as $wants) {
 	] as $what => $end) {
 		$worker = new Worker(permits_prelude() . $take . $end, [$queue->server->dsn(), $wants, 0.0]);
 		same('in', $worker->hear(), "$wants, $what: in");
-		$end === FATAL_ERROR ? $worker->endFatally() : $worker->end();
+		$worker->end(fatally: $end === FATAL_ERROR);
 		same(0, $used(), "$wants, $what: given back");
 	}
 

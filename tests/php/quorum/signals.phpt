@@ -148,7 +148,7 @@ $quorum->stop(0, 2, 4);
 $waiter->tell('go');
 $quorum->waitHeld(2, 'job', [1, 3]);
 $waiter->signal('USR1');
-same(255, $waiter->endFatally()['status'], 'a fatal error: ends the process');
+same(255, $waiter->end(fatally: true)['status'], 'a fatal error: ends the process');
 $quorum->waitHeld(0, 'job', [1, 3]);
 $quorum->cont(0, 2, 4);
 $quorum->waitHeld(0, 'job');

@@ -51,7 +51,9 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	];
 	foreach ($ends as $how => $code) {
 		$status = $fork($code);
-		$how === 'a fatal error' && $status === 0 && throw new RuntimeException('no fatal error');
+		if ($how === 'a fatal error' && $status === 0) {
+			throw new RuntimeException('no fatal error');
+		}
 		check(!pcntl_wifexited($status) || pcntl_wexitstatus($status) !== 1, "$version, $how: as it should");
 		// A word of TLS that the server does not expect there, or an end of the session, would end the connection.
 		same(true, $lock->renew(), "$version, $how: the parent goes on");

@@ -35,10 +35,12 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 			same('held', $worker->hear(), "$version, $kind, $how: held");
 			// The connection that it has is gone: the release needs a handshake of its own.
 			if ($kind === 'not persistent') {
-				$redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes') > 0 || throw new RuntimeException('no connection was closed');
+				if ($redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes') === 0) {
+					throw new RuntimeException('no connection was closed');
+				}
 			}
 			$worker->tell('go');
-			$how === 'unset' || ($end === FATAL_ERROR ? $worker->endFatally() : $worker->end());
+			$how === 'unset' || $worker->end(fatally: $end === FATAL_ERROR);
 			wait_until(fn () => $redis->must('EXISTS', 'test:job') === 0, "$version, $kind, $how: given back");
 			check(true, "$version, $kind, $how: given back");
 			unset($worker);

@@ -60,7 +60,9 @@ for ($i = 0; $i < ROUNDS; $i++) {
 	$holder = null;
 	$begin = hrtime(true);
 	posix_kill($leaver->pid, SIGUSR1);
-	$admin->read() === 'OK' || throw new RuntimeException('the server has not slept');
+	if ($admin->read() !== 'OK') {
+		throw new RuntimeException('the server has not slept');
+	}
 	[$outcome, $leaving] = $leaver->hear();
 	$left += $outcome === 'enough' ? 1 : 0;
 	[$got, $at] = $other->hear();

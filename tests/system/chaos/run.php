@@ -158,7 +158,9 @@ printf("refused   %d when claiming the rows, %d when writing: ", $refused($game[
 echo "their workers had lost a lock and did not know it\n";
 $hasProved($game['faults'], $game['tries']) || $wrong[] = 'proof: a fault has not happened, or no late write was refused';
 ($outcomes['done'] ?? 0) > 5 * (float) $options['seconds'] || $wrong[] = 'proof: hardly any money was moved';
-!$all || $proxy->faults() > 0 || $wrong[] = 'proof: the proxy has made no fault';
+if ($all && $proxy->faults() === 0) {
+	$wrong[] = 'proof: the proxy has made no fault';
+}
 array_push($wrong, ...$game['wrong']);
 
 echo "\nThe same without fences, until it shows.\n";
