@@ -1,7 +1,7 @@
 -- hold: ends an ownership, and keeps others out for the rest of a minimum hold time. The token is replaced, so that a
 -- renewal or release that is still in flight changes nothing.
 --
--- KEYS  lock; fence, if there is one to compare; optional: details, fence
+-- KEYS  lock; fence, if there is one to compare; optional: details, fence, attach
 -- ARGV  1 to 3 as for release   4 the rest of the hold in ms
 -- Answers as release does. A repeated send also answers 1.
 --include lib/version.lua

@@ -2,7 +2,7 @@
 --
 -- KEYS  lock, fence, node; attach, if others may use the same token; optional: details
 -- ARGV  1 token   2 lease in ms   3 retention of the fence in ms   4 proposed fence   5 run_id of this server
---       6 with the attach key: the ID of this attempt, for quorum_undo
+--       6 with the attach key: the ID of this attempt, see lib/grant_id.lua
 -- Answers
 --       {1, fence}: granted
 --       {0, milliseconds, holder, grant}: held, with what is left of the lease; -1: the lock has no time to live.

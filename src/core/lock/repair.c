@@ -52,7 +52,7 @@ static bool is_given_up(const rl_repair_item *item)
 static void begin_copy(rl_command *command, const rl_copies *copies, const char *mode)
 {
 	rl_command_init_script(command, RL_SCRIPT_QUORUM_COPY);
-	rl_command_add_key(command, copies->lock_key);
+	rl_command_add_key(command, copies->keys.lock);
 	rl_command_add_key(command, copies->fence_key);
 	rl_command_add_key(command, copies->node_key);
 	if (copies->details.length > 0) {
@@ -77,6 +77,7 @@ static void build_commit(const rl_call *call, const rl_request *request, rl_comm
 {
 	const rl_repair_item *item = request->subject;
 	const rl_copies *copies = item->copies;
+	const rl_grant *grant = &copies->keys.grant;
 
 	(void) call;
 	if (item->confirmation.outcome != RL_REQUEST_YES || is_given_up(item)) {
@@ -86,6 +87,15 @@ static void build_commit(const rl_call *call, const rl_request *request, rl_comm
 	begin_copy(command, copies, "commit");
 	rl_command_add_number(command, copies->retention_ms);
 	rl_command_add_number(command, request->sent_at - copies->acquired_at);
+	if (grant->fence == 0) {
+		rl_command_add(command, rl_slice_text(""));
+	} else if (grant->attached) {
+		/* Its fence is unique, and stands in for the ID that it lacks. */
+		rl_command_add_number(command, grant->fence);
+	} else {
+		rl_command_add(command, rl_slice_make(grant->id, sizeof(grant->id)));
+	}
+	command->optional_keys = grant->fence > 0 ? RL_KEY_ATTACH : 0;
 	if (copies->details.length > 0) {
 		rl_command_add(command, copies->details);
 	}
@@ -93,9 +103,7 @@ static void build_commit(const rl_call *call, const rl_request *request, rl_comm
 
 static void build_renewal(rl_command *command, const rl_copies *copies, int64_t lease_ms)
 {
-	const rl_keys keys = {.lock = copies->lock_key, .has_details = copies->details.length > 0};
-
-	rl_command_renew(command, &keys, copies->token, lease_ms > 1 ? lease_ms : 1);
+	rl_command_renew(command, &copies->keys, copies->token, lease_ms > 1 ? lease_ms : 1);
 }
 
 /* A renewal never shortens a lease, so the shortest one only asks what is left. */
@@ -149,7 +157,7 @@ static void begin_confirmation(rl_repair *repair)
 	for (int i = 0; i < repair->count; i++) {
 		rl_repair_item *item = &repair->items[i];
 
-		item->confirmation = rl_request_make(item, item->copies->lock_key);
+		item->confirmation = rl_request_make(item, item->copies->keys.lock);
 		if (item->nodes != 0 && !is_given_up(item)) {
 			repair->confirmations[count++] = &item->confirmation;
 		}
@@ -175,7 +183,7 @@ static void begin_pipeline(rl_repair *repair, int node)
 		rl_repair_item *item = &repair->items[i];
 
 		if ((item->nodes >> node & 1) != 0 && (repair->step == STEP_COMMIT || !is_given_up(item))) {
-			pipeline->requests[pipeline->count++] = rl_request_make(item, item->copies->lock_key);
+			pipeline->requests[pipeline->count++] = rl_request_make(item, item->copies->keys.lock);
 		}
 	}
 }
@@ -200,7 +208,7 @@ static void apply_answer(const rl_repair *repair, int node, const rl_request *re
 	if (request->outcome == RL_REQUEST_YES) {
 		if (repair->step == STEP_RESERVE) {
 			/* Before the check in build_commit(): then an owner that releases either sees this, or gets no copy. */
-			atomic_store(&item->copies->stored[node], number);
+			atomic_fetch_or(&item->copies->nodes, rl_node_bit(node));
 			item->reserved = true;
 		}
 		return;

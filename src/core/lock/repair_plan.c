@@ -23,16 +23,17 @@ static rl_slice copy_to(char **memory, rl_slice text)
 static rl_copies *new_copies(const rl_lock *lock, const rl_client *client, rl_slice node_key, rl_slice details_key)
 {
 	const rl_slice details = lock->keys.has_details ? lock->details : rl_slice_text("");
-	const size_t head = sizeof(rl_copies) + (size_t) client->node_count * sizeof(int64_t);
 	const size_t keys = lock->keys.lock.length + lock->keys.fence.length + node_key.length + details_key.length;
-	rl_copies *copies = calloc(1, head + keys + lock->token_length + details.length);
+	rl_copies *copies = calloc(1, sizeof(*copies) + keys + lock->token_length + details.length);
 	char *texts;
 
 	if (copies == NULL) {
 		return NULL;
 	}
-	texts = (char *) copies + head;
-	copies->lock_key = copy_to(&texts, lock->keys.lock);
+	texts = (char *) (copies + 1);
+	copies->keys.lock = copy_to(&texts, lock->keys.lock);
+	copies->keys.has_details = details.length > 0;
+	copies->keys.grant = lock->keys.grant;
 	copies->fence_key = copy_to(&texts, lock->keys.fence);
 	copies->node_key = copy_to(&texts, node_key);
 	copies->details_key = copy_to(&texts, details_key);

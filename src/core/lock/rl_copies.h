@@ -5,7 +5,7 @@
 #ifndef RL_COPIES_H
 #define RL_COPIES_H
 
-#include "../base/rl_buffer.h"
+#include "rl_keys.h"
 
 #include <stdatomic.h>
 #include <stdint.h>
@@ -14,7 +14,7 @@
 typedef struct rl_copies {
 	atomic_int references;
 	/* These never change. The texts are in the same block of memory. */
-	rl_slice lock_key;
+	rl_keys keys; /* only what a renewal names */
 	rl_slice fence_key;
 	rl_slice node_key;
 	rl_slice details_key;
@@ -32,8 +32,7 @@ typedef struct rl_copies {
 	int64_t repairs;
 	int64_t pause_us;
 
-	/* For each node: the fence that it stores beside the copy, which may be larger than ours. 0: it has no copy. */
-	_Atomic int64_t stored[];
+	_Atomic uint32_t nodes; /* a bit for each node that may have a copy */
 } rl_copies;
 
 /* One user less; the last one frees it. NULL is allowed. */

@@ -24,14 +24,10 @@ typedef struct question {
 	int told;                          /* of abandon: the nodes that got the release on an idle connection */
 } question;
 
-/* By the holder. Nodes outside of its majority may store a smaller fence. */
-static void build_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence, int node)
+/* fence: as for rl_topology.release(). */
+static void build_release(rl_command *command, const rl_keys *keys, rl_slice token, int64_t fence)
 {
-	rl_command_release_on_node(command, keys, token, rl_keys_fence_on(keys, node, fence), 0);
-	/* A quorum has no waiters to wake. Without their keys, more releases fit into the buffer of a node that hangs. */
-	if (command->key_count > 2) {
-		command->key_count = 2;
-	}
+	rl_command_release_on_node(command, keys, token, fence > 0 ? &keys->grant : NULL);
 }
 
 static void build(const rl_call *call, const rl_request *vote, rl_command *command)
@@ -41,7 +37,7 @@ static void build(const rl_call *call, const rl_request *vote, rl_command *comma
 	(void) call;
 	switch (question->script) {
 		case RL_SCRIPT_RELEASE:
-			build_release(command, question->keys, question->token, question->fence, vote->node);
+			build_release(command, question->keys, question->token, question->fence);
 			return;
 		case RL_SCRIPT_RENEW:
 			rl_command_renew(command, question->keys, question->token, question->lease_ms);
@@ -121,14 +117,11 @@ static rl_round_state judge_by_majority(rl_round *round)
 }
 
 /* The nodes that may have the lock from the holder's acquire or from a renewal. 0: not known. */
-static rl_node_set holding_nodes(const rl_call *call, const rl_keys *keys)
+static rl_node_set holding_nodes(const rl_keys *keys)
 {
-	rl_node_set nodes = keys->asked_nodes;
+	const rl_node_set nodes = keys->asked_nodes;
 
-	for (int i = 0; nodes != 0 && keys->copies != NULL && i < call->client->node_count; i++) {
-		nodes |= atomic_load(&keys->copies->stored[i]) != 0 ? rl_node_bit(i) : 0;
-	}
-	return nodes;
+	return nodes != 0 && keys->copies != NULL ? nodes | atomic_load(&keys->copies->nodes) : nodes;
 }
 
 /* A node that may have the lock gets its release and its renewal, even if it has failed since. */
@@ -136,7 +129,7 @@ static rl_node_set skips_of(const rl_call *call, const rl_keys *keys)
 {
 	const rl_node_set resting = rl_batch_suspects(call, true);
 
-	return resting == 0 ? 0 : resting & ~holding_nodes(call, keys);
+	return resting == 0 ? 0 : resting & ~holding_nodes(keys);
 }
 
 /* A node that misses the release keeps the lock for the rest of the lease. */
@@ -147,7 +140,7 @@ static rl_status spread_release(rl_round *round, const rl_keys *keys)
 	if (!rl_round_has_unasked(round)) {
 		return RL_OK;
 	}
-	nodes = holding_nodes(round->call, keys);
+	nodes = holding_nodes(keys);
 	return rl_round_reach(round, nodes != 0 ? nodes : ~rl_batch_suspects(round->call, false), RL_BATCH_REACH_US);
 }
 
@@ -236,7 +229,7 @@ static bool abandon(rl_call *call, const rl_keys *keys, rl_slice token, int64_t 
 	rl_tally ready;
 	rl_round round;
 
-	build_release(&command, keys, token, fence, 0);
+	build_release(&command, keys, token, fence);
 	/* A node outside of the holder's majority is right to say "not ours". */
 	call->lease_until = 0;
 	rl_tally_init(&ready, client->node_count);
@@ -250,7 +243,6 @@ static bool abandon(rl_call *call, const rl_keys *keys, rl_slice token, int64_t 
 		return false;
 	}
 	for (int i = 0; i < client->node_count; i++) {
-		build_release(&command, keys, token, fence, i);
 		if (rl_call_write_if_ready(call, client->nodes[i].endpoint, &command, true)) {
 			skips |= rl_node_bit(i);
 			question.told++;

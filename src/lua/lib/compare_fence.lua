@@ -1,9 +1,22 @@
--- Others may use a chosen token, so `ours` also needs the holder's `fence`. The arguments are those of release.lua.
+-- Others may use a chosen token, so `ours` also needs the holder's `fence`, or on a quorum its ID. The arguments are
+-- those of release.lua. The attach key is read as in lib/grant_id.lua, which would make the release much longer.
+local id = ARGV[3] ~= '' and ARGV[3]
 if ours and fence ~= '' then
 	local stored = redis.pcall('GET', KEYS[2])
-	ours = type(stored) ~= 'string' or stored == fence or stored == ARGV[3]
-		or (ARGV[3] == 'smaller' and #stored <= 16 and (tonumber(stored) or math.huge) < tonumber(fence))
-		-- See quorum_undo.lua: a late grant whose larger fence stands for the holder's.
-		or (ARGV[3] == 'smaller' and select(2, pcall(redis.call, 'GET',
-			(string.gsub(KEYS[2], '(}:redislock:)fence', '%1attach')))) == fence .. ' ' .. stored)
+	if type(stored) ~= 'string' then
+		ours = fence ~= '0'
+	else
+		local grant, at
+		if id then
+			local _, text = pcall(redis.call, 'GET', (string.gsub(KEYS[2], '(}:redislock:)fence', '%1attach')))
+			grant, at = string.match(tostring(text), '^(%x+) (%d+)$')
+		end
+		if id == 'smaller' then
+			ours = (at == stored and grant == fence) or (tonumber(stored) or math.huge) <= tonumber(fence)
+		elseif at == stored then
+			ours = grant == id
+		else
+			ours = stored == fence
+		end
+	end
 end

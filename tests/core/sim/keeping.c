@@ -64,6 +64,7 @@ static void renew(process *process, const rl_lock *lock)
 	rl_kept *kept = lock->kept;
 	rl_copies *copies = lock->keys.copies;
 	char token[RL_TOKEN_MAX_CHOSEN];
+	rl_keys keys = process->lock.keys;
 	rl_slice slice = {token, lock->token_length};
 	int64_t valid_until = 0;
 	rl_status status;
@@ -74,9 +75,10 @@ static void renew(process *process, const rl_lock *lock)
 		atomic_fetch_add(&copies->references, 1);
 	}
 	memcpy(token, lock->token, lock->token_length);
+	keys.grant = lock->keys.grant;
 	rules_operation_begins(process, OPERATION_TOKEN_RENEW, 0, -1);
 	rl_call_begin(&call, &process->client, process_clock(process), 0, process->lock.keys.lock, &process->error);
-	status = process->client.topology->renew(&call, &process->lock.keys, slice, sim_profile.lease_ms[0], &valid_until);
+	status = process->client.topology->renew(&call, &keys, slice, sim_profile.lease_ms[0], &valid_until);
 	rules_operation_ends(process, status);
 	if (status == RL_OK) {
 		rl_kept_extend(kept, valid_until);

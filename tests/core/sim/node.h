@@ -18,6 +18,7 @@ typedef struct node_grant {
 	int64_t fence;             /* with that fence */
 	int wire;                  /* on which its command came, and which one that was then */
 	uint32_t wire_generation;
+	int attempt;             /* which of its process's random tokens is the ID of the grant; -1: it has none */
 } node_grant;
 
 typedef struct node {

@@ -216,6 +216,39 @@ static int64_t stored_fence(const rl_lock *lock)
 	return strtoll(text, NULL, 10);
 }
 
+static rl_lock_set name_set(fixture *f, rl_lock *locks)
+{
+	/* The second name is the one that world_redis() knows. */
+	for (int i = 0; i < LOCKS; i++) {
+		rl_lock_init(&locks[i], f->client->prefix, rl_slice_make(&"mnopq"[i], 1), 30000, &f->error);
+	}
+	return (rl_lock_set) {.count = LOCKS, .locks = locks};
+}
+
+/* A slow node answers the raise with the larger fence that it had granted. Such an answer confirms no smaller one. */
+static void a_majority_stores_exactly_the_fence_of_each_name(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[LOCKS];
+	rl_lock_set set = name_set(f, locks);
+	char fence[24];
+	int storing = 0;
+
+	assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
+	world_redis(0, "SET fence 1790003600000000");
+	world_redis(2, "SET fence 1790007200000000");
+	world_always(1, RL_SCRIPT_RAISE, (world_plan) {.travel_us = 300 * MS});
+	world_always(2, RL_SCRIPT_QUORUM_ACQUIRE, (world_plan) {.travel_us = 10 * MS});
+	assert_int_equal(rl_lock_set_acquire(&set, f->client, 0, &f->error), RL_OK);
+	assert_true(world_count(RL_SCRIPT_RAISE) > 0);
+	snprintf(fence, sizeof(fence), "%lld", (long long) locks[1].fence);
+	for (int i = 0; i < 3; i++) {
+		storing += memcmp(store_find(&node_all[i].store, process_fence_key())->text, fence, strlen(fence)) == 0;
+	}
+	assert_int_equal(storing, 2);
+	end_set(f, &set);
+}
+
 static void a_blocked_set_leaves_later_names_alone(void **state)
 {
 	fixture *f = *state;
@@ -397,6 +430,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(round_trips_on_a_cluster_with_replicas, begin_cluster, end),
 		cmocka_unit_test_setup_teardown(an_unreplicated_renewal_extends_nothing, begin_cluster, end),
 		cmocka_unit_test_setup_teardown(round_trips_on_a_quorum_with_a_silent_node, begin_quorum, end),
+		cmocka_unit_test_setup_teardown(a_majority_stores_exactly_the_fence_of_each_name, begin_quorum, end),
 		cmocka_unit_test_setup_teardown(a_minority_renews_nothing, begin_quorum, end),
 		{"half_of_the_nodes_renew_nothing", a_minority_renews_nothing, begin_even_quorum, end, NULL},
 		cmocka_unit_test_setup_teardown(a_renewal_counts_on_the_lease_that_a_majority_has, begin_even_quorum, end),
