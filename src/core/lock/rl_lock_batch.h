@@ -15,6 +15,12 @@
  */
 int rl_lock_batch_acquire(rl_call *call, rl_member *members, int count, int probes);
 
+/* Of a member's request. Only a probe has a kind of its own. */
+static inline bool rl_lock_batch_is_probe(const rl_request *request)
+{
+	return request->kind != NULL;
+}
+
 /* How many of these probed members, from the front, were free. */
 int rl_lock_batch_count_free(const rl_member *members, int probes);
 

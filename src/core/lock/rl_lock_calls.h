@@ -37,7 +37,8 @@ rl_status rl_lock_release(rl_lock *lock, const rl_client *client, rl_error *erro
 
 /*
  * The same for one of several locks, which have the time until then together. Once that is over, a release is written,
- * and nobody waits for its answer. sent_before: a batch may have released the lock already.
+ * and nobody waits for its answer: they share one more command timeout for that. sent_before: a batch may have
+ * released the lock already.
  */
 rl_status rl_lock_acquire_until(rl_lock *lock, const rl_client *client, int64_t wait_ms, int64_t until, rl_error *error);
 rl_status rl_lock_renew_until(rl_lock *lock, const rl_client *client, int64_t lease_ms, int64_t until, rl_error *error);
@@ -61,6 +62,9 @@ bool rl_lock_release_unconfirmed(rl_lock *lock, const rl_client *client);
  * command timeout, and at once for a server that failed just before.
  */
 void rl_lock_abandon(rl_lock *lock, const rl_client *client);
+
+/* The same for one of several locks, which have the time until then together. */
+void rl_lock_abandon_until(rl_lock *lock, const rl_client *client, int64_t until);
 
 /* The same by name and token, for a holder that is elsewhere. */
 rl_status rl_token_release(const rl_client *client, const rl_keys *keys, rl_slice token, rl_error *error);

@@ -20,13 +20,16 @@ typedef struct rl_lock_set {
 /* Sorts the locks. False: two of them have the same name. */
 bool rl_lock_set_sort(rl_lock_set *set);
 
-/* Takes all of them within wait_ms. RL_OK: all are held. Otherwise none is; RL_NO: somebody else held one. */
+/*
+ * Takes all of them within wait_ms plus seven command timeouts. RL_OK: all are held. Otherwise none is; RL_NO: somebody
+ * else held one.
+ */
 rl_status rl_lock_set_acquire(rl_lock_set *set, const rl_client *client, int64_t wait_ms, rl_error *error);
 
 /* RL_NO: at least one is no longer ours. */
 rl_status rl_lock_set_renew(rl_lock_set *set, const rl_client *client, int64_t lease_ms, rl_error *error);
 
-/* Gives all of them back, also if one fails. RL_NO: at least one was no longer ours. */
+/* Gives all of them back, also if one fails, within three command timeouts. RL_NO: at least one was no longer ours. */
 rl_status rl_lock_set_release(rl_lock_set *set, const rl_client *client, rl_error *error);
 
 /* How much of the lease is left that ends first; 0: not all are held. */
