@@ -17,6 +17,7 @@ enum {
 };
 
 typedef enum step {
+	STEP_ASK, /* only where it is not clear which nodes lack the lock */
 	STEP_RESERVE,
 	STEP_CONFIRM,
 	STEP_COMMIT, /* or cancel */
@@ -106,6 +107,14 @@ static void build_renewal(rl_command *command, const rl_copies *copies, int64_t 
 	rl_command_renew(command, &copies->keys, copies->token, lease_ms > 1 ? lease_ms : 1);
 }
 
+static void build_question(const rl_call *call, const rl_request *request, rl_command *command)
+{
+	const rl_repair_item *item = request->subject;
+
+	(void) call;
+	build_renewal(command, item->copies, item->lease_ms);
+}
+
 /* A renewal never shortens a lease, so the shortest one only asks what is left. */
 static void build_confirmation(const rl_call *call, const rl_request *request, rl_command *command)
 {
@@ -139,6 +148,7 @@ static rl_request_outcome read_copy(const rl_reply *reply, int64_t *value)
 }
 
 static const rl_request_kind kinds[] = {
+	[STEP_ASK] = {.build = build_question, .read = rl_renewal_read, .compares_token = true},
 	[STEP_RESERVE] = {.build = build_reservation, .read = read_copy},
 	[STEP_CONFIRM] = {.build = build_confirmation, .read = rl_renewal_read},
 	[STEP_COMMIT] = {.build = build_commit, .read = read_copy},
@@ -148,6 +158,16 @@ static const rl_request_kind kinds[] = {
 static int node_count(const rl_repair *repair)
 {
 	return repair->call->client->node_count;
+}
+
+static bool is_minority(const rl_repair *repair, rl_node_set nodes)
+{
+	int count = 0;
+
+	for (; nodes != 0; nodes &= nodes - 1) {
+		count++;
+	}
+	return 2 * count < node_count(repair);
 }
 
 static void begin_confirmation(rl_repair *repair)
@@ -181,15 +201,30 @@ static void begin_pipeline(rl_repair *repair, int node)
 	};
 	for (int i = 0; i < repair->count; i++) {
 		rl_repair_item *item = &repair->items[i];
+		const rl_node_set nodes = repair->step == STEP_ASK ? item->unheard : item->nodes;
 
-		if ((item->nodes >> node & 1) != 0 && (repair->step == STEP_COMMIT || !is_given_up(item))) {
+		if ((nodes >> node & 1) != 0 && (repair->step == STEP_COMMIT || !is_given_up(item))) {
 			pipeline->requests[pipeline->count++] = rl_request_make(item, item->copies->keys.lock);
 		}
 	}
 }
 
+/* Reservations on more than a minority would keep everybody out, if the lock were released before they arrive. */
+static void choose_nodes(const rl_repair *repair, rl_repair_item *item)
+{
+	if (repair->step == STEP_ASK && (item->unheard != 0 || !is_minority(repair, item->nodes))) {
+		item->unheard |= item->nodes;
+		item->nodes = 0;
+	} else if (!is_minority(repair, item->nodes)) {
+		item->nodes = 0;
+	}
+}
+
 static void begin_step(rl_repair *repair)
 {
+	for (int i = 0; i < repair->count; i++) {
+		choose_nodes(repair, &repair->items[i]);
+	}
 	if (repair->step == STEP_CONFIRM) {
 		begin_confirmation(repair);
 		return;
@@ -199,12 +234,16 @@ static void begin_step(rl_repair *repair)
 	}
 }
 
-/* A node goes on to the next step only if it has said yes. */
+/* A node that has refused the question begins the steps of a copy, and goes on with them while it says yes. */
 static void apply_answer(const rl_repair *repair, int node, const rl_request *request)
 {
 	rl_repair_item *item = request->subject;
 	const int64_t verdict = request->value % COPY_VERDICTS, number = request->value / COPY_VERDICTS;
 
+	if (repair->step == STEP_ASK) {
+		item->nodes |= request->outcome == RL_REQUEST_NO ? rl_node_bit(node) : 0;
+		return;
+	}
 	if (request->outcome == RL_REQUEST_YES) {
 		if (repair->step == STEP_RESERVE) {
 			/* Before the check in build_commit(): then an owner that releases either sees this, or gets no copy. */
@@ -225,6 +264,16 @@ static void apply_answer(const rl_repair *repair, int node, const rl_request *re
 	}
 }
 
+static void write_cancel(const rl_repair *repair, rl_connection *connection, const rl_repair_item *item)
+{
+	rl_command command;
+
+	if (connection != NULL && !repair->call->forked && rl_connection_can_send(connection)) {
+		begin_copy(&command, item->copies, "cancel");
+		rl_call_send_release(repair->call, connection, &command);
+	}
+}
+
 static void end_step(rl_repair *repair)
 {
 	if (repair->batch != NULL) {
@@ -235,6 +284,12 @@ static void end_step(rl_repair *repair)
 	for (int node = 0; node < node_count(repair); node++) {
 		rl_pipeline *pipeline = &repair->pipelines[node];
 
+		for (int i = 0; repair->step == STEP_RESERVE && i < pipeline->count; i++) {
+			if (pipeline->requests[i].outcome == RL_REQUEST_UNKNOWN) {
+				/* On the same connection, so that it arrives behind the reservation, however late that is. */
+				write_cancel(repair, pipeline->connection, pipeline->requests[i].subject);
+			}
+		}
 		if (pipeline->count > 0) {
 			rl_pipeline_cancel(pipeline);
 		}
@@ -261,6 +316,32 @@ static bool is_step_done(rl_repair *repair)
 	}
 	/* A login callable may have stopped the call. */
 	return done || is_aborted(repair->call);
+}
+
+static bool is_wanted(const rl_repair *repair)
+{
+	for (int i = 0; i < repair->count; i++) {
+		if (!is_given_up(&repair->items[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
+void rl_repair_cancel(rl_repair *repair)
+{
+	const rl_call *call = repair->call;
+
+	end_step(repair);
+	for (int node = 0; node < node_count(repair) && repair->step != STEP_ASK && repair->step < STEP_COMMIT; node++) {
+		for (int i = 0; i < repair->count && !call->forked; i++) {
+			if ((repair->items[i].nodes & rl_node_bit(node)) != 0) {
+				write_cancel(repair, rl_pool_idle(call->runtime->connections, call->client->nodes[node].endpoint),
+					&repair->items[i]);
+			}
+		}
+	}
+	repair->step = STEP_DONE;
 }
 
 bool rl_repair_claim(rl_copies *copies, int64_t moment)
@@ -325,11 +406,20 @@ bool rl_repair_step(rl_repair *repair)
 {
 	rl_call *call = repair->call;
 
-	while (repair->step != STEP_DONE && is_step_done(repair)) {
-		end_step(repair);
-		repair->step = is_aborted(call) || rl_runtime_now(call->runtime) >= call->end ? STEP_DONE : repair->step + 1;
-		if (repair->step != STEP_DONE) {
-			begin_step(repair);
+	while (repair->step != STEP_DONE) {
+		const bool done = is_step_done(repair);
+
+		/* Once the locks are given up, their reservations must not wait for a node that hangs. */
+		if (is_aborted(call) || rl_runtime_now(call->runtime) >= call->end
+			|| (repair->step < STEP_COMMIT && !is_wanted(repair))) {
+			rl_repair_cancel(repair);
+		} else if (!done) {
+			break;
+		} else {
+			end_step(repair);
+			if (++repair->step != STEP_DONE) {
+				begin_step(repair);
+			}
 		}
 	}
 	return repair->step == STEP_DONE;

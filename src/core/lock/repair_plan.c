@@ -120,8 +120,31 @@ static void await_replies(const rl_call *call)
 	}
 }
 
+/*
+ * A slow node's refusal is read by the next renewal, if the connection lasts that long. So this renewal waits for the
+ * nodes whose connections have not lasted, unless they have answered it already or have failed lately.
+ */
+static rl_node_set find_unheard(const rl_call *call, const rl_copies *copies)
+{
+	const unsigned renewal = rl_script_bit(rl_script_get(RL_SCRIPT_RENEW));
+	rl_node_set nodes = 0;
+
+	for (int node = 0; node < call->client->node_count; node++) {
+		rl_connection *connection = rl_pool_idle(call->runtime->connections, call->client->nodes[node].endpoint);
+
+		if (connection == NULL
+			|| (rl_connection_opened_at(connection) > atomic_load(&copies->checked_at)
+				&& (rl_connection_outstanding(connection) > 0
+					|| (*rl_connection_known_scripts(connection) & renewal) == 0))) {
+			nodes |= rl_node_bit(node);
+		}
+	}
+	return nodes != 0 ? nodes & ~rl_batch_suspects(call, false) : 0;
+}
+
 /* Fills the items, and returns how many there are. */
-static int claim_suspects(const rl_call *call, rl_lock *const *locks, int count, rl_repair_item *items)
+static int claim_suspects(const rl_call *call, rl_lock *const *locks, int count, int64_t lease_ms,
+	rl_repair_item *items)
 {
 	const int64_t moment = rl_runtime_now(call->runtime);
 	rl_refusals refusals;
@@ -131,9 +154,13 @@ static int claim_suspects(const rl_call *call, rl_lock *const *locks, int count,
 	for (int i = 0; i < count; i++) {
 		rl_copies *copies = rl_repair_copies_of(locks[i], call->client);
 		const uint32_t nodes = copies != NULL ? rl_repair_suspects(copies, call->client, &refusals) : 0;
+		const uint32_t unheard = copies != NULL ? find_unheard(call, copies) & ~nodes : 0;
 
-		if (nodes != 0 && rl_repair_claim(copies, moment)) {
-			items[claimed++] = (rl_repair_item) {.copies = copies, .nodes = nodes};
+		if ((nodes | unheard) != 0 && rl_repair_claim(copies, moment)) {
+			items[claimed++] = (rl_repair_item) {.copies = copies,
+				.nodes = nodes,
+				.unheard = unheard,
+				.lease_ms = lease_ms};
 		}
 	}
 	return claimed;
@@ -154,7 +181,7 @@ rl_status rl_repair_after_renewal(rl_call *call, rl_lock *const *locks, int coun
 		first->next_await = started + AWAIT_EVERY_US;
 		await_replies(call);
 	}
-	count = rl_runtime_now(call->runtime) < call->end ? claim_suspects(call, locks, count, items) : 0;
+	count = rl_runtime_now(call->runtime) < call->end ? claim_suspects(call, locks, count, lease_ms, items) : 0;
 	if (count > 0) {
 		rl_repair_run(call, items, count);
 	}

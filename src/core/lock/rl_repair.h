@@ -17,11 +17,13 @@ typedef struct rl_refusals {
 	int64_t at[RL_QUORUM_MAX_NODES];
 } rl_refusals;
 
-/* One lock of a repair. The caller sets the first three, and zeroes the rest. */
+/* One lock of a repair. The caller sets the first five, and zeroes the rest. */
 typedef struct rl_repair_item {
 	rl_copies *copies;
 	rl_kept *kept;    /* says whether the owner has given the lock up meanwhile; NULL: the owner itself repairs */
 	uint32_t nodes;   /* a bit for each node that the next step asks */
+	uint32_t unheard; /* the nodes that may have missed the last renewal, or whose answer may get lost */
+	int64_t lease_ms; /* of that renewal, which they get again */
 	int64_t retry_at; /* afterwards: when another repair is of use; 0: none is */
 	bool occupied;    /* another token had the key of a node */
 	bool reserved;    /* on at least one node */
@@ -53,6 +55,9 @@ rl_repair *rl_repair_new(rl_call *call, rl_repair_item *items, int count);
 /* Goes on as far as it can without blocking. True: it is done, and its connections are back in the pool. */
 bool rl_repair_step(rl_repair *repair);
 void rl_repair_watch(const rl_repair *repair, rl_watchlist *watchlist);
+
+/* Ends it at once, and takes back its reservations on the connections that are open. Never blocks. */
+void rl_repair_cancel(rl_repair *repair);
 
 /* Sets each item's retry_at and allows its next repair. Touches no connection. */
 void rl_repair_free(rl_repair *repair);
