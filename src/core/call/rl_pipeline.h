@@ -84,6 +84,9 @@ static inline rl_error *rl_pipeline_error(const rl_pipeline *pipeline)
 /* On a quorum: builds the requests anew and sends them on the same connection. The node has answered the last ones. */
 void rl_pipeline_resend(rl_pipeline *pipeline);
 
+/* Whether the server has owed an answer or a connection since that moment, or has timed out and still owes one. */
+bool rl_pipeline_is_stalled(const rl_pipeline *pipeline, int64_t since);
+
 /* Stops waiting for a server that is still silent, and counts that as its failure. */
 void rl_pipeline_expire(rl_pipeline *pipeline);
 

@@ -90,7 +90,7 @@ static rl_request_outcome read_inspect(const rl_reply *reply, int64_t *left_ms)
 
 /* YES: the lock is free or reserved. A poke announces the waiter too, so it is only for servers with a queue. */
 static const rl_request_kind pokes = {.build = build_poke, .read = read_poke};
-static const rl_request_kind inspections = {.build = build_inspect, .read = read_inspect};
+static const rl_request_kind inspections = {.build = build_inspect, .read = read_inspect, .advisory = true};
 
 /* Takes the waiters that are due and can share a batch, those first that have waited longest. */
 static void gather(const rl_polls *polls, int process, int64_t moment, round *round)
@@ -146,10 +146,19 @@ static bool is_silent(const rl_client *client, const rl_request *request, int64_
 	return client->node_count == 0 && server != NULL && rl_pool_is_silent(client->runtime->connections, server);
 }
 
+/* Whether a node of a quorum would need the login callable, which only a waiter's own try can run. */
+static bool needs_login(const rl_client *client, const rl_endpoint *node)
+{
+	const rl_connection *connection = rl_pool_idle(client->runtime->connections, node);
+
+	return node->asks_login && (connection == NULL || rl_connection_asks_login(connection));
+}
+
 /* No code of the application runs meanwhile, so no waiter leaves. A waiter's own try reports what goes wrong. */
 static void send_batch(round *round, int64_t moment)
 {
 	const rl_poll *first = &((rl_scheduled *) round->requests[0].subject)->poll;
+	rl_node_set skips = 0;
 	rl_error ignored;
 	int count = 0;
 	rl_call call;
@@ -157,7 +166,11 @@ static void send_batch(round *round, int64_t moment)
 	rl_call_begin(&call, first->client, moment, 0, first->keys->lock, &ignored);
 	call.interruptible = false;
 	call.end = moment + first->client->timeout_us;
+	for (int i = 0; i < call.client->node_count; i++) {
+		skips |= needs_login(call.client, call.client->nodes[i].endpoint) ? rl_node_bit(i) : 0;
+	}
 	for (int i = 0; i < round->count; i++) {
+		round->requests[i].skips = skips;
 		if (!is_silent(call.client, &round->requests[i], moment)) {
 			round->pointers[count++] = &round->requests[i];
 		}

@@ -76,7 +76,9 @@ static int64_t split_pause(const rl_call *call, contest *contest, int64_t most_u
 {
 	const int doublings = contest->splits < MOST_DOUBLINGS ? contest->splits : MOST_DOUBLINGS;
 	const int64_t least_us = contest->ballot.leads ? round_trip(contest) / 2 : 2 * round_trip(contest) << doublings;
-	const int64_t margin_us = contest->ballot.late != 0 ? call->client->timeout_us / MARGIN_SHARE : 0;
+	/* Beside a silent node it takes long to tell a rival from a holder. The leader must not spin meanwhile. */
+	const bool slow = contest->ballot.late != 0 || (contest->ballot.silent && contest->splits >= MOST_DOUBLINGS);
+	const int64_t margin_us = slow ? call->client->timeout_us / MARGIN_SHARE : 0;
 
 	contest->splits++;
 	return margin_us + jitter(call, rl_clock_earlier(least_us, most_us / 2));
