@@ -1,7 +1,10 @@
+#define _GNU_SOURCE
 #include "faults.h"
 
 #include "process.h"
 #include "profile.h"
+
+#include <string.h>
 
 static int countdown;
 static int left;
@@ -21,7 +24,7 @@ void faults_begin(void)
 
 void faults_end(void)
 {
-	left = 0;
+	left = sim_profile.late_releases = 0;
 }
 
 static int pick_kind(void)
@@ -40,13 +43,34 @@ static int pick_kind(void)
 	}
 }
 
+static bool is_release(const char *data, size_t length)
+{
+	static const rl_script_id scripts[] = {RL_SCRIPT_RELEASE, RL_SCRIPT_HOLD};
+
+	for (size_t i = 0; i < sizeof(scripts) / sizeof(scripts[0]); i++) {
+		const rl_script *script = rl_script_get(scripts[i]);
+
+		if (memmem(data, length, script->sha1, strlen(script->sha1)) != NULL
+				|| memmem(data, length, script->text, script->length) != NULL) {
+			return true;
+		}
+	}
+	return false;
+}
+
 int faults_of_message(const wire *wire, bool up, const char *data, size_t length)
 {
 	int kind;
 
-	(void) up;
-	(void) data;
-	(void) length;
+	if (up && sim_profile.late_releases > 0 && is_release(data, length) && sim_chance(sim_profile.late_releases)) {
+		faults_disturbed(wire->client, sim_now);
+		return FAULT_LATE;
+	}
+	/* A copy that never gets its commit leaves the node as it was, which its holder cannot know. */
+	if (sim_profile.late_releases > 0 && memmem(data, length, "\r\ncommit\r\n", 10) != NULL && sim_chance(50)) {
+		faults_disturbed(wire->client, sim_now);
+		return FAULT_CUT_BEFORE;
+	}
 	if (left == 0 || --countdown > 0) {
 		return 0;
 	}

@@ -16,7 +16,8 @@ static int actor;
 
 void keeping_begin(bool possible)
 {
-	actor = possible && sim_profile.clients > 2 && sim_chance(40) ? sim_profile.clients - 1 : -1;
+	actor = possible && sim_profile.clients > 2 && sim_chance(sim_profile.reuses_tokens ? 70 : 40)
+		? sim_profile.clients - 1 : -1;
 	if (actor >= 0) {
 		process_all[actor].clock_base = process_all[0].clock_base;
 		process_all[actor].rate = process_all[0].rate;

@@ -224,6 +224,10 @@ static int64_t draw_wall_offset(void)
 	static const int64_t most[] = {2, 50, 65, 130, 600, 36000};
 	int64_t by;
 
+	if (sim_profile.reuses_tokens) {
+		/* A node accepts a fence that is less than a minute ahead. The workers behind it then count on from there. */
+		return sim_between(0, 50 * SIM_S);
+	}
 	if (sim_chance(30)) {
 		return sim_between(0, 20 * SIM_MS);
 	}

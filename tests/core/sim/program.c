@@ -69,7 +69,9 @@ static rl_status acquire(process *process, int64_t wait_ms)
 	rl_slice chosen = {text, 0};
 	rl_status status;
 
-	if (sim_profile.chosen_tokens && sim_chance(60)) {
+	if (sim_profile.reuses_tokens) {
+		chosen.length = (size_t) snprintf(text, sizeof(text), "chosen-%d", process->id);
+	} else if (sim_profile.chosen_tokens && sim_chance(60)) {
 		/* One of its own, or one that others use as well. */
 		chosen.length = (size_t) snprintf(text, sizeof(text), "chosen-%d", sim_chance(70) ? process->id : 9);
 	}
@@ -344,7 +346,7 @@ void program_look(process *process)
 	rules_nothing_is_locked();
 	process->client.timeout_us = process->client.connect_timeout_us = SIM_S;
 	make_lock(process);
-	sim_profile.chosen_tokens = false;
+	sim_profile.chosen_tokens = sim_profile.reuses_tokens = false;
 	for (int i = 0; i < sim_profile.nodes; i++) {
 		/* A node sits out from the first time that it is asked. */
 		sat_out = sat_out || (sim_profile.quorum && (node_all[i].life > 1 || sim_profile.initialize));
