@@ -25,6 +25,40 @@ libraries_are_used_in_one_place() {
 	return 0
 }
 
+# Each folder of the core has a row in the table of layers, which names only rows below it, and includes only those.
+layers_are_as_documented() {
+	{
+		# shellcheck disable=SC2016 # Markdown's backticks
+		sed -nE 's/^\| `src\/core\/([a-z]+)\/` \|[^|]*\|([^|]*)\|.*/row \1 \2/p' "$root/ARCHITECTURE.md"
+		tree_files src/core | sed 's/^/file /'
+		includes_of src/core | sed 's/^/include /'
+	} | awk '
+		$1 == "row" {
+			rows[$2] = 1
+			for (i = 3; i <= NF; i++) {
+				if (match($i, /^`[a-z]+\/`/)) {
+					used = substr($i, 2, RLENGTH - 3)
+					may[$2, used] = 1
+					if (used in rows) print "ARCHITECTURE.md: " $2 "/ may use " used "/, which is not below it"
+				}
+			}
+			next
+		}
+		{ split($2, path, "/"); folder = path[3] }
+		$1 == "file" {
+			if (!(folder in rows) && !(folder in seen)) print "ARCHITECTURE.md has no row for src/core/" folder "/"
+			seen[folder] = files[$2] = 1
+			next
+		}
+		split($0, quoted, "\"") > 2 {
+			if (split(quoted[2], header, "/") == 1 ? !(("src/core/" folder "/" header[1]) in files) \
+					: header[1] != ".." || !((folder, header[2]) in may)) {
+				print substr($0, 9) "   <- not in the row of " folder "/ in ARCHITECTURE.md"
+			}
+		}
+		END { for (folder in rows) if (!(folder in seen)) print "ARCHITECTURE.md has a row, and there is no src/core/" folder "/" }'
+}
+
 generated_is_fresh() { in_tree scripts/generate --check >"$work/generate.log" 2>&1 || cat "$work/generate.log"; }
 
 # No path and no package host of the machine that something was written on.
@@ -122,6 +156,7 @@ workflows_name_files() {
 run_checks() {
 	check "check: generated files are fresh" generated_is_fresh
 	check "check: the core knows nothing of PHP" core_is_free_of_php
+	check "check: the core keeps to the layers of ARCHITECTURE.md" layers_are_as_documented
 	check "check: OpenSSL and hiredis are used in one place each" libraries_are_used_in_one_place
 	check "check: no path or host of a machine" no_trace_of_a_machine
 	check "check: package.xml, config.m4 and config.w32 list every file" lists_are_complete

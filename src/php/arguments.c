@@ -2,7 +2,7 @@
 
 #include "../core/base/rl_clock.h"
 #include "../core/lock/rl_lock_calls.h"
-#include "../core/topology/rl_quorum.h"
+#include "../core/quorum/rl_quorum.h"
 #include "exceptions.h"
 
 /* Where types are not strict, PHP makes 1.0 of true: acquire(true) would wait for one second. */

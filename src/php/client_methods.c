@@ -1,7 +1,7 @@
 /* The methods of RedisLock\Client. */
 #include "client_object.h"
 
-#include "../core/topology/rl_quorum.h"
+#include "../core/quorum/rl_quorum.h"
 #include "arguments.h"
 #include "details.h"
 #include "exceptions.h"

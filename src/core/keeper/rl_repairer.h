@@ -2,7 +2,7 @@
 #ifndef RL_REPAIRER_H
 #define RL_REPAIRER_H
 
-#include "../lock/rl_repair.h"
+#include "../quorum/rl_repair.h"
 #include "rl_schedule.h"
 
 typedef struct rl_repairer {

@@ -6,7 +6,7 @@
 #ifndef RL_TOPOLOGY_H
 #define RL_TOPOLOGY_H
 
-#include "../call/rl_call.h"
+#include "../call/rl_request.h"
 #include "rl_lock.h"
 
 /* What Redis knows of a lock. */
@@ -68,6 +68,12 @@ typedef struct rl_topology {
 
 	/* inspection is empty. */
 	rl_status (*inspect)(rl_call *call, const rl_keys *keys, rl_inspection *inspection);
+
+	/* Sends the acquires of a set's members, and then probes: see rl_quorum_batch.h. NULL: they are a plain batch. */
+	void (*acquire_batch)(rl_call *call, rl_request **requests, int count, int probes);
+
+	/* After the call has renewed these locks for lease_ms. RL_OK, or RL_INTERRUPTED. NULL: there is nothing to do. */
+	rl_status (*after_renewal)(rl_call *call, rl_lock *const *locks, int count, int64_t lease_ms);
 } rl_topology;
 
 extern const rl_topology rl_topology_server;

@@ -10,7 +10,7 @@
 #define RL_MASTERS_H
 
 #include "../net/rl_endpoint.h"
-#include "../net/rl_pool.h"
+#include "../pool/rl_pool.h"
 #include "../net/rl_redirection.h"
 #include "../resp/rl_reply.h"
 

@@ -5,7 +5,7 @@
 #ifndef RL_RUNTIME_H
 #define RL_RUNTIME_H
 
-#include "../net/rl_pool.h"
+#include "../pool/rl_pool.h"
 #include "rl_masters.h"
 
 typedef struct rl_runtime {

@@ -6,7 +6,7 @@
  */
 #include "fuzz.h"
 
-#include "rl_endpoint.h"
+#include "rl_dsn.h"
 
 #include <ctype.h>
 

@@ -3,6 +3,7 @@
  * at any moment of a renewal. races DSN
  */
 #include "rl_clock.h"
+#include "rl_dsn.h"
 #include "rl_keeper.h"
 #include "rl_lock_calls.h"
 #include "rl_process.h"

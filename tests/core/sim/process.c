@@ -6,6 +6,7 @@
 #include "rules.h"
 
 #include "rl_clock.h"
+#include "rl_dsn.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -6,6 +6,7 @@
 
 #include "rl_clock.h"
 #include "rl_connection.h"
+#include "rl_dsn.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

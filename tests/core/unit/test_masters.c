@@ -2,6 +2,7 @@
 #include "support.h"
 
 #include "rl_clock.h"
+#include "rl_dsn.h"
 #include "rl_masters.h"
 
 enum { MS = RL_US_PER_MS, S = RL_US_PER_S };

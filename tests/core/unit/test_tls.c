@@ -1,7 +1,7 @@
 /* TLS on a pair of sockets, with OpenSSL as the server on the other one, in the same thread. */
 #include "support.h"
 
-#include "rl_endpoint.h"
+#include "rl_dsn.h"
 #include "rl_tls.h"
 
 #ifdef REDISLOCK_TLS

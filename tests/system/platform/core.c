@@ -13,6 +13,7 @@
 #include "rl_pool.h"
 
 #include "rl_clock.h"
+#include "rl_dsn.h"
 #include "rl_platform.h"
 #include "rl_socket.h"
 #include "rl_thread.h"

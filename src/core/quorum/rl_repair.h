@@ -7,8 +7,8 @@
 #define RL_REPAIR_H
 
 #include "../call/rl_batch.h"
-#include "rl_copies.h"
-#include "rl_lock.h"
+#include "../lock/rl_copies.h"
+#include "../lock/rl_lock.h"
 
 typedef struct rl_repair rl_repair;
 

@@ -4,7 +4,9 @@
 #include "../base/rl_clock.h"
 #include "../lock/rl_commands.h"
 #include "../lock/rl_copies.h"
+#include "rl_quorum_batch.h"
 #include "rl_quorum_round.h"
+#include "rl_repair.h"
 
 #include <string.h>
 
@@ -388,5 +390,7 @@ const rl_topology rl_topology_quorum = {
 	.release = release,
 	.abandon = abandon,
 	.force_release = force_release,
-	.inspect = inspect
+	.inspect = inspect,
+	.acquire_batch = rl_quorum_batch_acquire,
+	.after_renewal = rl_repair_after_renewal
 };

@@ -2,7 +2,7 @@
 #ifndef RL_QUORUM_BATCH_H
 #define RL_QUORUM_BATCH_H
 
-#include "rl_member.h"
+#include "../lock/rl_member.h"
 
 /*
  * Sends the requests, which are those of members with a new token, and then probes. Reorders the array.

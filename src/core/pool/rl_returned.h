@@ -5,7 +5,7 @@
 #ifndef RL_RETURNED_H
 #define RL_RETURNED_H
 
-#include "rl_connection.h"
+#include "../net/rl_connection.h"
 
 typedef struct rl_returned rl_returned;
 

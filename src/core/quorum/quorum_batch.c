@@ -1,7 +1,7 @@
 #include "rl_quorum_batch.h"
 
 #include "../call/rl_batch.h"
-#include "rl_commands.h"
+#include "../lock/rl_commands.h"
 
 /* What the nodes have said of one lock. */
 typedef struct grant {

@@ -1,7 +1,7 @@
 /* The parts of a DSN that stand in several places: text, numbers, a host. */
 #include "rl_dsn_private.h"
 
-#include "rl_socket.h"
+#include "../net/rl_socket.h"
 
 #include <stdlib.h>
 

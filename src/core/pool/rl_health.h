@@ -6,7 +6,7 @@
 #ifndef RL_HEALTH_H
 #define RL_HEALTH_H
 
-#include "rl_endpoint.h"
+#include "../net/rl_endpoint.h"
 
 /* All times are by rl_clock_now(); 0: never. */
 typedef struct rl_health {

@@ -1,7 +1,7 @@
 #include "rl_returned.h"
 
 #include "../base/rl_clock.h"
-#include "rl_redirection.h"
+#include "../net/rl_redirection.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* The steps of a repair. repair_plan.c decides which locks need one, and when. */
 #include "rl_repair.h"
 
-#include "rl_commands.h"
+#include "../lock/rl_commands.h"
 
 enum {
 	/*

@@ -2,7 +2,7 @@
 #ifndef RL_DSN_PRIVATE_H
 #define RL_DSN_PRIVATE_H
 
-#include "rl_endpoint.h"
+#include "rl_dsn.h"
 
 /* The order matters: the credentials, the Sentinel options and the TLS options are each checked as a range. */
 typedef enum rl_dsn_option {

@@ -6,7 +6,7 @@
 #define RL_POOL_H
 
 #include "../base/rl_stats.h"
-#include "rl_connection.h"
+#include "../net/rl_connection.h"
 #include "rl_health.h"
 
 enum {

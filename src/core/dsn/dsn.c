@@ -1,7 +1,7 @@
 /* From a DSN to an endpoint. */
 #include "rl_dsn_private.h"
 
-#include "rl_tls.h"
+#include "../net/rl_tls.h"
 
 #include <stdlib.h>
 
