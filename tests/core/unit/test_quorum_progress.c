@@ -109,6 +109,7 @@ static void a_call_that_cannot_log_in_does_not_blame_the_node(void **state)
 	world_pass(1 * S);
 	world_always(ANY, ANY, (world_plan) {.answer_us = 10 * MS});
 	endpoint->asks_login = true;
+	endpoint->user = (char *) "worker";
 	rl_call_begin(&call, f->client, process_clock(f->process), 0, f->lock.keys.lock, &f->error);
 	call.interruptible = false;
 	assert_int_equal(f->client->topology->renew(&call, &f->lock.keys, rl_slice_text("nobody"), 1000, &valid_until),
@@ -143,12 +144,10 @@ static void a_node_that_has_become_a_replica_is_left_alone(void **state)
 
 	world_always(0, ANY, (world_plan) {.reply = "-READONLY replica\r\n"});
 	world_always(1, ANY, (world_plan) {.answer_us = 1 * MS});
-	world_sent();
-	for (int i = 0; i < 100; i++) {
-		assert_int_equal(acquire(f, 0), RL_OK);
-		assert_int_equal(release(f), RL_OK);
-	}
-	assert_in_range(world_count(RL_SCRIPT_QUORUM_ACQUIRE), 2 * 100 + 1, 2 * 100 + 10);
+	assert_int_equal(acquire(f, 0), RL_OK);
+	assert_int_equal(release(f), RL_OK);
+	assert_null(connection_to(f, 0));
+	assert_non_null(rl_pool_health(f->process->pool, f->client->nodes[0].endpoint));
 }
 
 /* ---- repairs ---- */
