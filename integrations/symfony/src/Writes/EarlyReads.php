@@ -4,10 +4,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Writes;
 
-use Closure;
-
 /**
- * What the middleware of a synchronous message reads before the lock is acquired. The previous holder may change it.
+ * What the middleware reads before the lock is acquired, if that middleware names the lock or makes the message
+ * synchronous. The previous holder may change it.
  *
  * @internal
  */
@@ -25,26 +24,14 @@ final class EarlyReads
 		$this->entities = $needsLock ? $databases->loadedEntities() : null;
 	}
 
-	/** @param Closure(): mixed $call runs before a transaction of the bus makes its snapshot, on MySQL */
-	public function beforeSnapshot(Closure $call): void
-	{
-		DbalFence::$beforeSnapshot[spl_object_id($this)] =
-			fn (int $transaction): mixed => $transaction > $this->transactions ? $call() : null;
-	}
-
-	public function stopWatching(): void
-	{
-		unset(DbalFence::$beforeSnapshot[spl_object_id($this)]);
-	}
-
 	/**
-	 * @param bool $isFenced then FencedWrites reloads all entities
+	 * @param bool $withEntities also those that were loaded since the dispatch began
 	 * @return bool false if a transaction keeps its snapshot
 	 */
-	public function refresh(bool $isFenced): bool
+	public function refresh(bool $withEntities): bool
 	{
 		$isCurrent = DbalFence::restartTransactionsAfter($this->transactions);
-		if (!$isFenced && $this->entities !== null) {
+		if ($withEntities && $this->entities !== null) {
 			$this->databases->reloadEntitiesExcept($this->entities);
 		}
 		return $isCurrent;

@@ -1,0 +1,15 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger;
+
+use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
+
+/**
+ * Leaves the loaded Doctrine entities as they are when this synchronous message gets its lock. Its handler must then
+ * refresh() what it is going to change.
+ */
+final class SkipEntityReloadStamp implements NonSendableStampInterface
+{
+}
