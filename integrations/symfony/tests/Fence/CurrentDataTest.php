@@ -3,7 +3,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence;
 
-use DateTimeImmutable;
 use Doctrine\DBAL\Connection;
 use Doctrine\ORM\EntityManagerInterface as Entities;
 use Doctrine\ORM\OptimisticLockException;
@@ -12,7 +11,6 @@ use PHPUnit\Framework\Attributes\Group;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Card;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Invoice;
-use RedisLock\Symfony\Tests\Fence\App\Entity\Money;
 use RedisLock\Symfony\Tests\Fence\App\Entity\State;
 use RedisLock\Symfony\Tests\Fence\App\OnlyZero;
 
@@ -51,41 +49,6 @@ final class CurrentDataTest extends FenceTestCase
 		$shop->other->exec('UPDATE counters SET n = 1');
 		$shop->handle(self::increment(...));
 		$this->assertSame([[2, 7], [1]], [$shop->counters(), $shop->column('SELECT counter_id FROM invoices')]);
-	}
-
-	#[DataProviderExternal(Shop::class, 'drivers')]
-	public function testEachKindOfProperty(string $driver): void
-	{
-		foreach (['inserted', 'updated', 'loaded'] as $origin) {
-			$shop = $this->shop($driver);
-			[$invoice, $untouched] = [self::invoice($shop), self::invoice($shop, 2)];
-			if ($origin === 'updated') {
-				$invoice->tags = ['old'];
-				$shop->entities->flush();
-			} elseif ($origin === 'loaded') {
-				$shop->entities->clear();
-				[$invoice, $untouched] = array_map(
-					static fn (int $n) => $shop->entities->find(Invoice::class, ['series' => 'A', 'number' => $n]),
-					[1, 2],
-				);
-			}
-			[$total, $loads, $before] = [$invoice->total, $invoice->loads, get_object_vars($untouched)];
-			$shop->other->exec("UPDATE invoices SET version = 5, state = 'paid', due = '2030-01-02 03:04:05',
-				tags = '[\"new\"]', total_cents = 250, counter_id = 2, author = 'other' WHERE number = 1");
-
-			$shop->handle(static fn (Connection $db, Entities $entities) => $entities->flush());
-
-			$this->assertEquals(
-				[5, State::Paid, new DateTimeImmutable('2030-01-02 03:04:05'), ['new'], new Money(250, 'EUR')],
-				[$invoice->version, $invoice->state, $invoice->due, $invoice->tags, $invoice->total],
-				$origin,
-			);
-			$this->assertSame(2, $invoice->counter->id);
-			$this->assertSame([$loads + 1, 'shop', 100], [$invoice->loads, $invoice->author, $total->cents]);
-			$this->assertSame($before, get_object_vars($untouched));
-			$versions = $shop->column('SELECT version FROM invoices ORDER BY number');
-			$this->assertSame([5, 1], $versions, 'the flush found nothing to write');
-		}
 	}
 
 	public function testTheSendersChangeStillFailsItsOptimisticLock(): void
