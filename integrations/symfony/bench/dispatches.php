@@ -64,9 +64,10 @@ foreach (array_slice($argv, 2) as $driver) {
 			}
 		}
 		foreach ($spent as $clock => $times) {
-			[$base, $fenced, $skipped] = array_values($times);
+			$base = $times['unfenced'] ?? NAN;
+			$ratios = array_map(static fn (float $time): float => $time / $base, array_slice(array_values($times), 1));
 			$format = "| %s | %d | %s | %.1f s | %.2f × | %.2f × |\n";
-			printf($format, $driver, $columns, $clock, $base, $fenced / $base, $skipped / $base);
+			printf($format, $driver, $columns, $clock, $base, ...$ratios);
 		}
 	}
 	$shop->stop();

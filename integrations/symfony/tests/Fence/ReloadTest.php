@@ -66,7 +66,7 @@ final class ReloadTest extends ShapesTestCase
 	public function testAGeneratedColumnAndAForeignKeyToAnotherColumn(): void
 	{
 		$shop = $this->shapes();
-		$shop->other->exec("CREATE TABLE shape_parts (id INT, code TEXT, parent TEXT, size INT, twice INT AS (size * 2));
+		$shop->other->exec("CREATE TABLE shape_parts (id INT, code TEXT, parent TEXT, size INT, twice AS (size * 2));
 			INSERT INTO shape_parts VALUES (1, 'a', NULL, 1), (2, 'b', 'a', 1)");
 		$query = 'SELECT p, c FROM ' . Part::class . ' p JOIN p.children c';
 		$part = $shop->entities->createQuery($query)->getSingleResult();
