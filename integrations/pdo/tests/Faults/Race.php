@@ -46,7 +46,8 @@ final class Race
 	/** @param array $program as for Worker */
 	public function addWorker(array $program): void
 	{
-		$this->workers[] = new Worker($program, $this->database->settings(), $this->port);
+		$settings = count($this->workers) % 2 === 0 ? $this->database->settings() : $this->database->settingsOfRival();
+		$this->workers[] = new Worker($program, $settings, $this->port);
 	}
 
 	/**

@@ -30,7 +30,7 @@ final class Sweep
 		$this->redis = RedisServer::start(tcp: true);
 		$this->relay = $database->driver === 'sqlite' ? null : new Relay($database->socket());
 		$this->holder = new Worker($program, $database->settings($this->relay?->socket), $this->redis->port);
-		$this->successor = new Worker($program, $database->settings(), $this->redis->port);
+		$this->successor = new Worker($program, $database->settingsOfRival(), $this->redis->port);
 	}
 
 	/** @return array{lost: int, trials: int, refused: int} SQLite has no packets, so only the pause after the read */
