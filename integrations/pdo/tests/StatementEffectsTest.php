@@ -1,0 +1,64 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use PDO;
+use PHPUnit\Framework\Attributes\TestWith;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Pdo\Writes\Statement;
+
+/** Statements that begin like harmless ones, and texts that depend on the session. */
+final class StatementEffectsTest extends TestCase
+{
+	#[TestWith(['pgsql', 'SELECT * INTO copy FROM t', 'Write', false])]
+	#[TestWith(['pgsql', 'WITH x AS (SELECT 1) SELECT * INTO copy FROM x', 'Write', false])]
+	#[TestWith(['pgsql', 'EXPLAIN ANALYZE CREATE TABLE copy AS SELECT 1', 'Write', false])]
+	#[TestWith(['pgsql', 'EXPLAIN (ANALYZE) EXECUTE remove', 'Write', false])]
+	#[TestWith(['pgsql', 'SELECT \'into\' AS "into"', 'Read', false])]
+	#[TestWith(['pgsql', "COMMIT PREPARED 'x'", 'Other', false])]
+	#[TestWith(['pgsql', "PREPARE TRANSACTION 'x'", 'Commit', true])]
+	#[TestWith(['pgsql', 'LOCK TABLE t', 'Read', false])]
+	#[TestWith(['pgsql', 'CREATE TABLE a (); CREATE TABLE b ()', 'Other', false])]
+	#[TestWith(['pgsql', 'ROLLBACK; DELETE FROM t', 'Other', true])]
+	#[TestWith(['pgsql', 'SELECT 1; COMMIT', 'Other', true])]
+	#[TestWith(['mysql', 'SELECT 1 INTO @a', 'Read', false])]
+	#[TestWith(['mysql', "SELECT 1 INTO OUTFILE 'f'", 'Other', true])]
+	#[TestWith(['mysql', 'ANALYZE TABLE t UPDATE HISTOGRAM ON a', 'Other', true])]
+	#[TestWith(['mysql', 'ANALYZE FORMAT=JSON DELETE FROM t', 'Write', false])]
+	#[TestWith(['mysql', 'SET DEFAULT ROLE r FOR u', 'Other', true])]
+	#[TestWith(['mysql', 'RESET QUERY CACHE', 'Other', true])]
+	#[TestWith(['mysql', 'LOAD INDEX INTO CACHE t', 'Other', true])]
+	#[TestWith(['mysql', 'START REPLICA', 'Other', true])]
+	#[TestWith(['mysql', 'CREATE TEMPORARY TABLE t (a INT)', 'Other', false])]
+	#[TestWith(['mysql', 'DO 1; DROP TABLE t', 'Other', true])]
+	#[TestWith(['mysql', 'SELECT 1 AS "a\"; DELETE FROM t; SELECT 1 AS "b"', 'Other', true])]
+	#[TestWith(['mysql', "SET sql_mode = 'NO_BACKSLASH_ESCAPES'; SELECT '\\'; DELETE FROM t -- '", 'Other', true])]
+	public function testEffect(string $driver, string $sql, string $kind, bool $mayCommit): void
+	{
+		$statement = new Statement($sql, $driver);
+		$this->assertSame([$kind, $mayCommit], [$statement->kind->name, $statement->mayCommit()]);
+	}
+
+	#[TestWith(['mysql', "SET sql_mode = 'NO_BACKSLASH_ESCAPES'", "SELECT '\\'; DELETE FROM writes -- '"])]
+	#[TestWith(['pgsql', 'SET standard_conforming_strings = off', "SELECT '\\''; DELETE FROM writes -- '"])]
+	public function testABackslashMeansWhatItMeansToTheSession(string $driver, string $switch, string $sql): void
+	{
+		$pdo = Server::fresh($driver)->connect();
+		$this->assertSame('Read', Statement::of($sql, $pdo)->kind->name);
+		$pdo->exec($switch);
+		$this->assertSame('Write', Statement::of($sql, $pdo)->kind->name);
+	}
+
+	public function testTheCacheIsBounded(): void
+	{
+		$pdo = new PDO('sqlite::memory:');
+		$this->assertSame(Statement::of('SELECT 0', $pdo), Statement::of('SELECT 0', $pdo));
+		$first = \WeakReference::create(Statement::of('SELECT 0', $pdo));
+		$long = \WeakReference::create(Statement::of('SELECT 0' . str_repeat(', 0', 1000), $pdo));
+		$this->assertNull($long->get());
+		array_map(static fn (int $number) => Statement::of("SELECT $number", $pdo), range(1, 1000));
+		$this->assertNull($first->get());
+	}
+}
