@@ -1,0 +1,50 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Writes;
+
+use Illuminate\Database\Connection;
+use RedisLock\Laravel\Loss\DatabaseConnections;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Writes\Scope;
+use WeakMap;
+
+/**
+ * Identifies a connection by its key in Laravel's manager. Its own getName() can be null, or another connection's.
+ *
+ * @internal
+ */
+final class ConnectionName
+{
+	/** @var WeakMap<Connection, string>|null it also knows those that the manager has purged since */
+	private static ?WeakMap $names = null;
+
+	public static function of(Connection $db): string
+	{
+		self::$names ??= new WeakMap();
+		if (isset(self::$names[$db])) {
+			return self::$names[$db];
+		}
+		$key = array_search($db, DatabaseConnections::open(), true);
+		// DB::connectUsing() announces its connection before the manager has it.
+		return $key === false ? self::base((string) $db->getName()) : self::$names[$db] = self::base((string) $key);
+	}
+
+	/** "main::direct" is the database of "main". */
+	public static function base(string $name): string
+	{
+		return str_contains($name, '::') ? (string) preg_replace('/::(read|write|direct)$/', '', $name) : $name;
+	}
+
+	/** @throws CannotFenceException if a listed name leads to something that we would not recognize by that name */
+	public static function checkListed(): void
+	{
+		foreach (DatabaseConnections::open() as $key => $db) {
+			$name = self::base((string) $key);
+			if (Scope::covers($name) && !Scope::covers(self::of($db))) {
+				$other = self::of($db);
+				throw new CannotFenceException("The connection \"$name\" is an alias of \"$other\". List that one");
+			}
+		}
+	}
+}
