@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Loss;
 
+use Illuminate\Container\Container;
 use Illuminate\Database\Connection;
 use Illuminate\Database\DatabaseManager;
 use PDO;
@@ -21,16 +22,20 @@ final class DatabaseConnections
 	/** @return array<string, Connection> */
 	public static function open(): array
 	{
-		$manager = app()->resolved('db') ? app('db') : null;
+		$app = Container::getInstance();
+		$manager = $app->resolved('db') ? $app->make('db') : null;
 		// Not a mock: an application's test has not told it to expect this call.
 		$real = $manager instanceof DatabaseManager && !method_exists($manager, 'shouldReceive');
 		return $real ? $manager->getConnections() : [];
 	}
 
-	/** @return array<string, int> */
-	public static function transactionLevels(): array
+	/**
+	 * @param array<string, Connection>|null $open a current result of open()
+	 * @return array<string, int>
+	 */
+	public static function transactionLevels(?array $open = null): array
 	{
-		return array_map(static fn (Connection $connection): int => $connection->transactionLevel(), self::open());
+		return array_map(static fn (Connection $db): int => $db->transactionLevel(), $open ?? self::open());
 	}
 
 	/** @param array<string, int> $levels from before the job: the transactions of its caller stay open */

@@ -32,8 +32,9 @@ final class RedisConnections
 
 	public static function enableEvents(): void
 	{
-		self::manager()?->enableEvents();
-		foreach (self::manager()?->connections() ?? [] as $connection) {
+		$manager = self::manager();
+		$manager?->enableEvents();
+		foreach ($manager?->connections() ?? [] as $connection) {
 			$connection->setEventDispatcher($connection->getEventDispatcher() ?? app('events'));
 		}
 	}

@@ -36,13 +36,16 @@ final class ConnectionName
 		return str_contains($name, '::') ? (string) preg_replace('/::(read|write|direct)$/', '', $name) : $name;
 	}
 
-	/** @throws CannotFenceException if a listed name leads to something that we would not recognize by that name */
-	public static function checkListed(): void
+	/**
+	 * @param array<string, Connection> $open those of the manager
+	 * @throws CannotFenceException if a listed name leads to a connection that we know by another name
+	 */
+	public static function checkListed(array $open): void
 	{
-		foreach (DatabaseConnections::open() as $key => $db) {
+		foreach ($open as $key => $db) {
 			$name = self::base((string) $key);
-			if (Scope::covers($name) && !Scope::covers(self::of($db))) {
-				$other = self::of($db);
+			$other = self::of($db);
+			if ($name !== $other && Scope::covers($name) && !Scope::covers($other)) {
 				throw new CannotFenceException("The connection \"$name\" is an alias of \"$other\". List that one");
 			}
 		}

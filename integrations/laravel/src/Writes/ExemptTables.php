@@ -1,0 +1,81 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Writes;
+
+use Illuminate\Database\Connection;
+use Illuminate\Support\Facades\Config;
+use WeakReference;
+
+/**
+ * The tables of one connection to which an overtaken job may still write, as it must to go back to its queue or to free
+ * a lock.
+ *
+ * @internal
+ */
+final class ExemptTables
+{
+	/** @var WeakReference<Connection> */
+	private readonly WeakReference $connection;
+
+	/** @var list<mixed> what $tables was made from. A tenant can change it between any two statements */
+	private array $settings = [];
+
+	/** @var array<string, list<string|null>> as in SQL => the queues that it belongs to; null: it is always exempt */
+	private array $tables = [];
+
+	public function __construct(Connection $db)
+	{
+		$this->connection = WeakReference::create($db);
+	}
+
+	public function contains(string $table): bool
+	{
+		$db = $this->connection->get();
+		if ($db === null) {
+			return false;
+		}
+		$config = Config::getFacadeRoot();
+		// PHP compares an array that has not changed by its address.
+		$settings = [$config->get('redislock'), $config->get('cache'), $config->get('queue'), $db->getTablePrefix()];
+		if ($settings !== $this->settings) {
+			$this->tables = self::find($db);
+			$this->settings = $settings;
+		}
+		foreach ($this->tables[$table] ?? [] as $queue) {
+			// Laravel's defaults name a table "jobs" also where it is the application's own.
+			if ($queue === null || app('queue')->connected($queue)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/** @return array<string, list<string|null>> */
+	private static function find(Connection $db): array
+	{
+		$tables = [];
+		$add = static function (mixed $table, mixed $on, ?string $queue = null) use ($db, &$tables): void {
+			if (is_string($table) && (!$on || ConnectionName::base($on) === ConnectionName::of($db))) {
+				$tables[str_replace(['"', '`'], '', $db->getQueryGrammar()->wrapTable($table))][] = $queue;
+			}
+		};
+		foreach ((array) Config::get('redislock.unfenced_tables') as $table) {
+			$add($table, null);
+		}
+		$add(Config::get('queue.failed.table'), Config::get('queue.failed.database'));
+		$add(Config::get('queue.batching.table'), Config::get('queue.batching.database'));
+		foreach ((array) Config::get('cache.stores') as $store) {
+			if (($store['driver'] ?? null) === 'database') {
+				$add($store['table'] ?? null, $store['connection'] ?? null);
+				$add($store['lock_table'] ?? 'cache_locks', $store['lock_connection'] ?? $store['connection'] ?? null);
+			}
+		}
+		foreach ((array) Config::get('queue.connections') as $name => $queue) {
+			if (($queue['driver'] ?? null) === 'database') {
+				$add($queue['table'] ?? null, $queue['connection'] ?? null, (string) $name);
+			}
+		}
+		return $tables;
+	}
+}
