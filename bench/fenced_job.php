@@ -70,6 +70,7 @@ function work(bool $isFenced): void
 		for ($done = 0; $done < $jobs; $done++) {
 			dispatch(new Job($isFenced, $reads, $writes));
 		}
+		// @phpstan-ignore function.resultUnused
 		posix_getppid();
 	}
 }
@@ -86,7 +87,8 @@ function measure(string $middleware): array
 	passthru(implode(' ', array_map(escapeshellarg(...), $command)), $status);
 	$counts = [];
 	foreach ([2, 3, 4] as $phase) {
-		if ($status !== 0 || preg_match('/^totals: (\d+)/m', (string) file_get_contents("$file.$phase"), $match) !== 1) {
+		$profile = $status === 0 ? (string) file_get_contents("$file.$phase") : '';
+		if (preg_match('/^totals: (\d+)/m', $profile, $match) !== 1) {
 			throw new RuntimeException("$middleware was not measured");
 		}
 		$counts[] = (float) $match[1];

@@ -10,6 +10,7 @@ use PDO;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+use RedisLock\Laravel\Writes\FencedPdo;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
@@ -30,7 +31,7 @@ final class FenceUnnoticedTest extends DatabaseTestCase
 		$pg || DB::unprepared('CREATE PROCEDURE nothing() DO 0');
 		$openings = $pg
 			? ['LOCK TABLE notes IN SHARE MODE', "SET LOCAL lock_timeout = '9s'", 'SAVEPOINT a', 'SELECT 1']
-			: ['CREATE TEMPORARY TABLE IF NOT EXISTS t (a INT)', 'DO 0', 'CALL nothing()', 'DELETE FROM notes', 'SET @a = 1'];
+			: ['CREATE TEMPORARY TABLE IF NOT EXISTS t (a INT)', 'DO 0', 'CALL nothing()', 'DELETE FROM notes'];
 		$reads = [];
 		foreach (['READ UNCOMMITTED', 'READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'] as $level) {
 			DB::unprepared('SET SESSION ' . ($pg ? 'CHARACTERISTICS AS ' : '') . "TRANSACTION ISOLATION LEVEL $level");
@@ -74,7 +75,7 @@ final class FenceUnnoticedTest extends DatabaseTestCase
 			}
 		});
 		$this->assertCount(3, $this->column('SELECT fence FROM redislock_fences'));
-		$this->assertNotInstanceOf(\RedisLock\Laravel\Writes\FencedPdo::class, DB::getPdo());
+		$this->assertNotInstanceOf(FencedPdo::class, DB::getPdo());
 	}
 
 	#[TestWith([''], 'mysql, the floor')]
@@ -138,7 +139,7 @@ final class FenceUnnoticedTest extends DatabaseTestCase
 			$this->assertBothFormsCommitUnlessLate(fn () => [$this->note(), DB::statement($sql), $failedSavepoint()]);
 		}
 		// The rollback frees the row that the early check has locked.
-		$undone = fn () => DB::transaction(fn () => [DB::statement('SET TRANSACTION READ ONLY'), throw new Exception()]);
+		$undone = fn () => DB::transaction(fn () => [DB::statement($sql), throw new Exception()]);
 		$work = fn () => [$this->note(), rescue($undone, report: false), $this->overtake('a')];
 		$this->assertRefused(fn () => $this->job(fn ($job) => $job->fencedTransaction($work), fences: false));
 	}

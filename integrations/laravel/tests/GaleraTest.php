@@ -100,7 +100,8 @@ final class GaleraTest extends DatabaseTestCase
 					}
 					echo \$done, ' ', DB::scalar('SELECT @@wait_timeout');
 				};
-				dispatch_sync(new App\Jobs\ScriptedJob(\$work, [(new RedisLock\Laravel\Fenced('n$node'))->fenceWrites()]));
+				\$lock = (new RedisLock\Laravel\Fenced('n$node'))->fenceWrites();
+				dispatch_sync(new App\Jobs\ScriptedJob(\$work, [\$lock]));
 				CODE);
 		}
 		$returned = 0;
@@ -114,6 +115,7 @@ final class GaleraTest extends DatabaseTestCase
 
 	private function program(string ...$arguments): array
 	{
-		return [[...$this->php(), 'counter-worker.php', ...$arguments], $_SERVER['TEST_APPLICATION'], $this->environment()];
+		$command = [...$this->php(), 'counter-worker.php', ...$arguments];
+		return [$command, $_SERVER['TEST_APPLICATION'], $this->environment()];
 	}
 }

@@ -44,4 +44,17 @@ final class ReconnectTest extends FenceTestCase
 			unlink($replica);
 		}
 	}
+
+	public function testAWriteDuringAnUnbufferedReadOnMySqlIsRefusedWithTheRemedy(): void
+	{
+		$buffered = constant((PHP_VERSION_ID >= 80400 ? 'Pdo\Mysql::' : 'PDO::MYSQL_') . 'ATTR_USE_BUFFERED_QUERY');
+		$shop = $this->shop('mysql');
+		$problem = $this->failureOf(static fn () => $shop->handle(static function (Connection $db) use ($buffered) {
+			$db->getNativeConnection()->setAttribute($buffered, false);
+			foreach ($db->iterateColumn('SELECT id FROM counters') as $id) {
+				$db->update('counters', ['n' => 1], ['id' => $id]);
+			}
+		}));
+		$this->assertStringContainsString('Read in chunks', $problem->getMessage());
+	}
 }
