@@ -35,6 +35,10 @@ final class FenceUnnoticedTest extends DatabaseTestCase
 		$reads = [];
 		foreach (['READ UNCOMMITTED', 'READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'] as $level) {
 			DB::unprepared('SET SESSION ' . ($pg ? 'CHARACTERISTICS AS ' : '') . "TRANSACTION ISOLATION LEVEL $level");
+			if (!$pg && $level === 'SERIALIZABLE') {
+				// With this, newer MariaDB makes a snapshot at any row lock, also at ours. The manual says so.
+				DB::unprepared('SET @a = 0 /*M!110602 , innodb_snapshot_isolation = OFF */');
+			}
 			foreach ($openings as $opening) {
 				$work = function () use ($opening): int {
 					DB::unprepared($opening);

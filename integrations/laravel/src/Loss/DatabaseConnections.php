@@ -3,9 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Loss;
 
-use Illuminate\Container\Container;
 use Illuminate\Database\Connection;
 use Illuminate\Database\DatabaseManager;
+use Illuminate\Support\Facades\DB;
 use PDO;
 use WeakMap;
 
@@ -22,8 +22,8 @@ final class DatabaseConnections
 	/** @return array<string, Connection> */
 	public static function open(): array
 	{
-		$app = Container::getInstance();
-		$manager = $app->resolved('db') ? $app->make('db') : null;
+		// The facade remembers the manager, which the container would resolve for each call.
+		$manager = app()->resolved('db') ? DB::getFacadeRoot() : null;
 		// Not a mock: an application's test has not told it to expect this call.
 		$real = $manager instanceof DatabaseManager && !method_exists($manager, 'shouldReceive');
 		return $real ? $manager->getConnections() : [];

@@ -35,13 +35,12 @@ final class ExemptTables
 		if ($db === null) {
 			return false;
 		}
-		$config = Config::getFacadeRoot();
 		// PHP compares an array that has not changed by its address.
-		$settings = [$config->get('redislock'), $config->get('cache'), $config->get('queue'), $db->getTablePrefix()];
+		$settings = [Config::getFacadeRoot()->all(), $db->getTablePrefix()];
 		if ($settings !== $this->settings) {
 			$this->tables = self::find($db);
-			$this->settings = $settings;
 		}
+		$this->settings = $settings;
 		foreach ($this->tables[$table] ?? [] as $queue) {
 			// Laravel's defaults name a table "jobs" also where it is the application's own.
 			if ($queue === null || app('queue')->connected($queue)) {

@@ -3,10 +3,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Checkpoint;
 
+use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\Connections\PrimaryReadReplicaConnection;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Writes\Scope;
 use WeakMap;
+use WeakReference;
 
 /**
  * Keeps a fenced handler on the primary. After close(), DBAL sends the next read to a replica, which cannot take a
@@ -16,16 +18,18 @@ use WeakMap;
  */
 final class DbalPrimary
 {
-	/** @var WeakMap<PrimaryReadReplicaConnection, string>|null each with its name */
-	private static ?WeakMap $watched = null;
+	/** @var array<string, WeakReference<PrimaryReadReplicaConnection>> by name, as the last fenced message saw them */
+	private static array $watched = [];
 
 	/** @var WeakMap<DbalConnection, true>|null the driver connections that can be fenced */
 	private static ?WeakMap $sessions = null;
 
-	public static function watch(string $name, PrimaryReadReplicaConnection $connection): void
+	public static function watch(string $name, Connection $connection): void
 	{
-		self::$watched ??= new WeakMap();
-		self::$watched[$connection] = $name;
+		unset(self::$watched[$name]);
+		if ($connection instanceof PrimaryReadReplicaConnection) {
+			self::$watched[$name] = WeakReference::create($connection);
+		}
 	}
 
 	public static function add(DbalConnection $session, ?string $name): void
@@ -39,28 +43,22 @@ final class DbalPrimary
 	/** Whether DBAL is opening the first session after a close(), which may be a replica's. */
 	public static function isConnecting(string $name): bool
 	{
-		foreach (self::$watched ?? [] as $connection => $nameOfIt) {
-			if ($nameOfIt === $name && !$connection->isConnected()) {
-				return true;
-			}
-		}
-		return false;
+		return (self::$watched[$name] ?? null)?->get()?->isConnected() === false;
 	}
 
 	/** @return DbalConnection|null the primary's session, if a fenced handler is about to use this replica's */
 	public static function insteadOf(DbalConnection $session, ?string $name): ?DbalConnection
 	{
-		if (self::$watched === null || $name === null || Scope::claimsOn($name) === []) {
+		if ($name === null || !isset(self::$watched[$name]) || Scope::claimsOn($name) === []) {
 			return null;
 		}
-		foreach (self::$watched as $connection => $nameOfIt) {
-			$isOnReplica = $nameOfIt === $name && $connection->isConnected() && !$connection->isConnectedToPrimary();
-			if ($isOnReplica && $connection->getNativeConnection() === $session->getNativeConnection()) {
-				$connection->ensureConnectedToPrimary();
-				return self::sessionOf($connection, $name);
-			}
+		$connection = self::$watched[$name]->get();
+		$isOnReplica = $connection !== null && $connection->isConnected() && !$connection->isConnectedToPrimary();
+		if (!$isOnReplica || $connection->getNativeConnection() !== $session->getNativeConnection()) {
+			return null;
 		}
-		return null;
+		$connection->ensureConnectedToPrimary();
+		return self::sessionOf($connection, $name);
 	}
 
 	private static function sessionOf(PrimaryReadReplicaConnection $connection, string $name): DbalConnection
