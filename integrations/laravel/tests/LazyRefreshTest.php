@@ -11,7 +11,6 @@ use Illuminate\Support\Facades\DB;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
-use RedisLock\Laravel\Writes\FencedPdo;
 
 /** An application's own test, in which a fenced job is the first to use the database. */
 final class LazyRefreshTest extends ApplicationTestCase
@@ -42,6 +41,6 @@ final class LazyRefreshTest extends ApplicationTestCase
 		$this->assertDatabaseHas('migrations', ['batch' => 7]);
 		$this->assertSame(1, DB::table('redislock_fences')->where('fence', '>', 0)->count());
 		$this->assertSame(1, DB::transactionLevel());
-		$this->assertNotInstanceOf(FencedPdo::class, RefreshDatabaseState::$inMemoryConnections['memory']);
+		$this->assertSame([DB::getPdo()], array_values(RefreshDatabaseState::$inMemoryConnections));
 	}
 }

@@ -85,6 +85,22 @@ final class ListedConnectionsTest extends DatabaseTestCase
 		$this->assertSame('done', $this->runSynchronously(fn () => 'done', [(new Fenced('a'))->fenceWrites()]));
 	}
 
+	public function testFencedTransactionNeedsNoWrapper(): void
+	{
+		$this->useOvertaken('sqlite');
+		DB::extend('second', fn () => new class ($this->database->connect(), '') extends SQLiteConnection {
+			private PDO $own;
+
+			public function getPdo()
+			{
+				return $this->own ??= $this->pdo->inner ?? $this->pdo;
+			}
+		});
+		$write = fn ($job) => $job->fencedTransaction(fn ($db) => $db->update(self::WRITE), connection: 'second');
+		$this->assertFails(StaleFenceException::class, ['main'], $write);
+		$this->assertSame(2, $this->runSynchronously($write, [new Fenced('b')]));
+	}
+
 	public function testTheExemptTablesFollowTheSettingsOfEachTenant(): void
 	{
 		$this->useOvertaken('sqlite');
