@@ -22,7 +22,8 @@ final class Signals
 	 */
 	public static function defer(Closure $work): mixed
 	{
-		$canDefer = function_exists('pcntl_async_signals') && function_exists('pcntl_signal_dispatch');
+		static $canDefer = null;
+		$canDefer ??= function_exists('pcntl_async_signals') && function_exists('pcntl_signal_dispatch');
 		if (!$canDefer || !pcntl_async_signals()) {
 			return $work();
 		}
