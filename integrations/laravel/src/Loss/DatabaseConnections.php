@@ -5,6 +5,7 @@ namespace RedisLock\Laravel\Loss;
 
 use Illuminate\Database\Connection;
 use Illuminate\Database\DatabaseManager;
+use Illuminate\Support\Facades\DB;
 use PDO;
 use WeakMap;
 
@@ -21,16 +22,20 @@ final class DatabaseConnections
 	/** @return array<string, Connection> */
 	public static function open(): array
 	{
-		$manager = app()->resolved('db') ? app('db') : null;
+		// The facade remembers the manager, which the container would resolve for each call.
+		$manager = app()->resolved('db') ? DB::getFacadeRoot() : null;
 		// Not a mock: an application's test has not told it to expect this call.
 		$real = $manager instanceof DatabaseManager && !method_exists($manager, 'shouldReceive');
 		return $real ? $manager->getConnections() : [];
 	}
 
-	/** @return array<string, int> */
-	public static function transactionLevels(): array
+	/**
+	 * @param array<string, Connection>|null $open a current result of open()
+	 * @return array<string, int>
+	 */
+	public static function transactionLevels(?array $open = null): array
 	{
-		return array_map(static fn (Connection $connection): int => $connection->transactionLevel(), self::open());
+		return array_map(static fn (Connection $db): int => $db->transactionLevel(), $open ?? self::open());
 	}
 
 	/** @param array<string, int> $levels from before the job: the transactions of its caller stay open */
