@@ -16,6 +16,7 @@ typedef struct plan {
 	int server;
 	int script;
 	bool once;
+	bool met;
 	world_plan what;
 } plan;
 
@@ -31,6 +32,7 @@ int world_interruptions;
 
 static plan plans[PLANS];
 static int plan_count;
+static bool plan_dropped;     /* one that no command had met */
 static command commands[COMMANDS];
 static int command_count;
 static int64_t delay;         /* of the next message; 0: the usual one */
@@ -56,8 +58,21 @@ void world_always(int server, int script, world_plan what)
 	add_plan((plan) {.server = server, .script = script, .what = what});
 }
 
+static bool has_unmet_plan(void)
+{
+	for (int i = 0; i < plan_count; i++) {
+		const world_plan *what = &plans[i].what;
+
+		if (!plans[i].met && (what->fate != ANSWERED || what->travel_us > 0 || what->answer_us > 0 || what->reply != NULL)) {
+			return true;
+		}
+	}
+	return plan_dropped;
+}
+
 void world_plan_nothing(void)
 {
+	plan_dropped = has_unmet_plan();
 	plan_count = 0;
 }
 
@@ -70,6 +85,7 @@ static world_plan find_plan(int server, int script)
 			if (plans[i].once == once && (plans[i].server == ANY || plans[i].server == server)
 					&& (plans[i].script == ANY || plans[i].script == script)) {
 				found = plans[i].what;
+				plans[i].met = true;
 				if (once) {
 					memmove(&plans[i], &plans[i + 1], sizeof(plans[0]) * (size_t) (--plan_count - i));
 				}
@@ -407,6 +423,7 @@ static process *begin(void)
 		memset(node_all[i].known, true, sizeof(node_all[i].known));
 	}
 	plan_count = command_count = world_interruptions = 0;
+	plan_dropped = false;
 	world_forget_sent();
 	delay = 0;
 	world_planner = NULL;
@@ -439,6 +456,9 @@ process *world_begin_sentinels(int replicas)
 
 const char *world_problem(void)
 {
+	if (has_unmet_plan()) {
+		return "no command has met a planned fault";
+	}
 	return rl_pool_end_request(process_all[0].pool) > 0 ? "a connection is still in use after the call" : sim_broken();
 }
 
