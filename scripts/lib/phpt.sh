@@ -123,7 +123,7 @@ run_phpt() {
 	local runner=(env TMPDIR="$work/t" TEST_TIMES="$copy/times" TEST_BUSY="$busy" "$(php_binary)" -n "$work/run-tests.php" -q
 		-p "$php" "${options[@]}" --set-timeout "$limit" --show-diff --no-color --no-progress -g FAIL,SKIP,BORK,WARN,LEAK,XFAIL,XLEAK)
 	# Tests mostly wait for processes and servers, so more of them than processors.
-	run_child announcing_failures "$label" "${runner[@]}" -j"${TEST_JOBS:-$(($(nproc) * 4))}" -W "$work/phpt.tsv" \
+	run_child announcing_failures "$label" "${runner[@]}" -j"${TEST_JOBS:-$(($(nproc) * 5))}" -W "$work/phpt.tsv" \
 		"${chosen[@]}" || status=$?
 	unset TEST_PHP_SRCDIR TEST_ASAN SKIP_ASAN VALGRIND_OPTS
 
@@ -154,7 +154,7 @@ one_test_at_a_time() { sed 's/count(\$files) <=\{0,1\} \$batchSize/count($files)
 # with_times: filters run-tests.php, so that it appends each test's seconds, its processor seconds and its name to TEST_TIMES.
 with_times() {
 	# It must also wait for its workers, or their time would be missing from the group's.
-	sed 's/\$result = run_test(/$result = run_timed_test(/; s/proc_terminate(\$child);/& proc_close($child);/'
+	sed 's/\$result = run_test(/$result = run_timed_test(/; s/proc_terminate(\(\$workerProcs\[\$i\]\));/& proc_close(\1);/'
 	cat <<-'PHP'
 		function run_timed_test(string $php, $file, array $env): string
 		{

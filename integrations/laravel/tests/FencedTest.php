@@ -230,7 +230,7 @@ final class FencedTest extends QueueTestCase
 			Cache::getStore()->connection()->client()->set(Cache::getPrefix() . 'token', serialize('next'));
 			$job->fence();
 			$this->redis()->rawCommand('ACL', 'SETUSER', 'tokens', '<fresh');
-			$this->redis()->rawCommand('CLIENT', 'KILL', 'USER', 'tokens');
+			$this->assertGreaterThan(0, $this->redis()->rawCommand('CLIENT', 'KILL', 'USER', 'tokens'));
 			usleep(3_100_000);
 			$this->assertLocked('a');
 		});

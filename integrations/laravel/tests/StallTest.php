@@ -75,7 +75,8 @@ final class StallTest extends ApplicationTestCase
 		$this->assertSame([], $outcomes->reject(fn ($one) => $one['runs'] === 1 && $one['problems'] === [])->all());
 		$redis->must('SELECT', '1');
 		$isLock = fn (string $key) => !str_contains($key, ':redislock:');
-		$this->assertSame([], array_filter($redis->must('KEYS', '*'), $isLock));
+		$this->assertNotSame([], $keys = $redis->must('KEYS', '*'), 'no fence: the locks were on another server');
+		$this->assertSame([], array_filter($keys, $isLock));
 	}
 
 	#[Group('stalls')]
@@ -93,8 +94,10 @@ final class StallTest extends ApplicationTestCase
 	{
 		$holder = Cache::lock('a', 100, 'shared owner');
 		$this->assertTrue($holder->get());
-		$this->server->connect()->must('CLIENT', 'PAUSE', '1500', 'WRITE');
+		$errors = array_sum(RedisLock::stats()['errors']);
+		$this->server->connect()->must('CLIENT', 'PAUSE', '3000', 'WRITE');
 		$this->assertFalse(Cache::lock('a', 100, 'shared owner')->get());
+		$this->assertGreaterThan($errors, array_sum(RedisLock::stats()['errors']), 'no try has timed out');
 		$this->assertTrue($holder->release());
 	}
 

@@ -114,9 +114,10 @@ final class FencingLockTest extends TestCase
 	public function testTheLeaseIsTheOneOfTheLock(): void
 	{
 		$lock = $this->lock(7.0);
+		$began = hrtime(true);
 		$lock->acquire();
 		$remaining = $this->client->inspect($this->name())['remaining'];
-		$this->assertGreaterThan(6.0, $remaining);
+		$this->assertGreaterThan(6.9, $remaining + (hrtime(true) - $began) / 1e9);
 		$this->assertLessThanOrEqual(7.0, $remaining);
 		$this->assertLessThanOrEqual(7.0, $lock->getRemainingLifetime());
 	}

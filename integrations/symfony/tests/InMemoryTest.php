@@ -67,9 +67,9 @@ final class InMemoryTest extends TestCase
 		$this->assertTrue($one->isAcquired());
 		$two->acquire(true);
 		$this->assertFalse($one->isAcquired());
-		$start = hrtime(true);
+		$start = $this->client->now();
 		$this->assertFalse($one->acquireWithin(100.0));
-		$this->assertLessThan(5e9, hrtime(true) - $start, 'it waits by the clock of the test');
+		$this->assertGreaterThanOrEqual(100_000_000, $this->client->now() - $start, 'it waits by the clock of the test');
 		$two->release();
 		$one->acquire();
 		$this->client->forceRelease('a');

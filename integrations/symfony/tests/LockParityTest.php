@@ -111,7 +111,7 @@ final class LockParityTest extends TestCase
 			$lock->$acquire();
 			$this->assertGreaterThan(0, $observer->exists('a', 'test:a'));
 			// Delays the release, but not the observer's read.
-			$observer->executeRaw(['CLIENT', 'PAUSE', '100', 'WRITE']);
+			$this->assertSame('OK', $observer->executeRaw(['CLIENT', 'PAUSE', '100', 'WRITE']));
 			$lock->release();
 			$this->assertSame(0, $observer->exists('a', 'test:a'));
 		}

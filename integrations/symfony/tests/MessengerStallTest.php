@@ -13,6 +13,7 @@ use RedisLock\Symfony\Messenger\RequeuedStamp;
 use RedisLock\Symfony\Tests\Stop\Kernel;
 use RedisLock\Symfony\Tests\Stop\Task;
 use RedisLock\Symfony\Tests\Support\Child;
+use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Redis;
 use Symfony\Component\Lock\LockFactory;
 use Symfony\Component\Lock\Store\RedisStore;
@@ -67,6 +68,8 @@ final class MessengerStallTest extends TestCase
 		$stamps = [new LockStamp('a', ttl: 600.0, dropIfHeld: true), new TransportNamesStamp([])];
 		$refuseWrites = static fn () => $redis->command('CONFIG', 'SET', 'min-replicas-to-write', '1');
 		$bus->dispatch(new Task($refuseWrites), $stamps);
+		$errors = static fn () => $redis->command('INFO', 'errorstats');
+		Eventually::true('the release is refused', static fn () => str_contains($errors(), 'NOREPLICAS'));
 		$redis->command('CONFIG', 'SET', 'min-replicas-to-write', '0');
 		$ran = false;
 		$bus->dispatch(new Task(static function () use (&$ran): void {
@@ -104,7 +107,7 @@ final class MessengerStallTest extends TestCase
 	{
 		return static function () use ($redis, $kind, $seconds): void {
 			if ($kind === 'CLIENT PAUSE') {
-				$redis->command('CLIENT', 'PAUSE', (string) ($seconds * 1000), 'WRITE');
+				self::assertSame('OK', $redis->command('CLIENT', 'PAUSE', (string) ($seconds * 1000), 'WRITE'));
 				return;
 			}
 			$pid = (int) $redis->predis()->info('server')['Server']['process_id'];
@@ -147,6 +150,7 @@ final class MessengerStallTest extends TestCase
 		$app->work();
 		// A write waits for the end of the stall.
 		$redis->command('DEL', 'nothing');
+		self::assertStringContainsString('cmdstat_eval', $redis->command('INFO', 'commandstats'), 'another server');
 		$locks = $lock === 'redislock'
 			? $app->get(Client::class)->inspect('a')['held']
 			: $redis->command('EXISTS', 'a');

@@ -74,7 +74,7 @@ final class SemaphoreParityTest extends TestCase
 		foreach (['new connection', 'used connection'] as $round) {
 			$semaphore->acquire();
 			$this->assertGreaterThan(0, $observer->exists('{a}:weight', 'test:a:semaphore'));
-			$observer->executeRaw(['CLIENT', 'PAUSE', '100', 'WRITE']);
+			$this->assertSame('OK', $observer->executeRaw(['CLIENT', 'PAUSE', '100', 'WRITE']));
 			$semaphore->release();
 			$this->assertSame(0, $observer->exists('{a}:weight', 'test:a:semaphore'), $round);
 		}

@@ -28,9 +28,11 @@ $code = <<<'PHP'
 	pcntl_wait($status);
 	echo json_encode([$lock->renew(), $lock->release()]), getenv('ADVICE_IGNORED');
 	PHP;
+// The polyfill gives no advice.
+$asked = extension_loaded('redislock') ? 'yes' : '';
 foreach ([[], ['CHECKS_ADVICE' => '1']] as $kind) {
 	$ran = run_php($code, [], $kind + ['LD_PRELOAD' => trim(getenv('LD_PRELOAD') . " $shim")]);
-	same(['output' => '[false,false][true,true]yes', 'status' => 0], $ran, 'only the parent holds it');
+	same(['output' => "[false,false][true,true]$asked", 'status' => 0], $ran, 'only the parent holds it');
 }
 done();
 --EXPECT--
