@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Models;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Eloquent\ModelNotFoundException;
 use Illuminate\Queue\Jobs\Job;
+use Illuminate\Queue\Jobs\SyncJob;
 
 /**
  * A model that was deleted between its restoration and the lock.
@@ -32,6 +33,10 @@ final class MissingModel
 		}
 		$data = ['command' => serialize($this)] + $this->queued->payload()['data'];
 		$this->queued->getResolvedJob()->call($this->queued, $data);
+		// The caller usually learns of it when failed() restores the job. But a snapshot can still have the row.
+		if ($this->queued instanceof SyncJob && $this->queued->hasFailed()) {
+			throw $this->exception;
+		}
 	}
 
 	/** @return array{class-string<Model>, array<int, int|string>} */

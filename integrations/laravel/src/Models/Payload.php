@@ -4,9 +4,11 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Models;
 
 use Illuminate\Contracts\Database\ModelIdentifier;
+use Illuminate\Contracts\Encryption\DecryptException;
 use Illuminate\Contracts\Encryption\Encrypter;
+use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Eloquent\Model;
-use Illuminate\Queue\Jobs\Job;
+use Illuminate\Support\Arr;
 
 /**
  * The models and relations that a job's payload names. Whatever else the job holds does not come from the queue.
@@ -17,48 +19,95 @@ final class Payload
 {
 	public const MAX_ARRAY_DEPTH = 32;
 
-	/** @var array<string, array<string>> the relations of each, by Merge::identity() */
-	private array $models = [];
+	/** @var list<ModelIdentifier> */
+	public array $identifiers = [];
+
+	/** @var array<string, array<array-key, int>> how often each row is named, by class and id */
+	public array $mentions = [];
+
+	/** @var array<string, true> the models that are serialized whole, by row() */
+	private array $snapshots = [];
 
 	/** @var array<int, object> holds the objects, so that their ids stay unique */
 	private array $visited = [];
 
-	/** @return self|null null: it names no model, or belongs to another job */
+	/** @return self|null null: its layout is unknown. The payload of another job names no model of this one */
 	public static function of(Job $queued, object $job): ?self
 	{
-		$data = $queued->payload()['data'] ?? null;
-		$command = $data['command'] ?? null;
-		if (!is_string($command) || ($data['commandName'] ?? null) !== $job::class) {
+		$payload = new self();
+		$body = $queued->payload();
+		// Laravel's stand-ins for dispatchNow() and for tests.
+		if (!$body) {
+			return $payload;
+		}
+		$command = $body['data']['command'] ?? null;
+		if (is_string($command) && !str_starts_with($command, 'O:')) {
+			try {
+				$command = app(Encrypter::class)->decrypt($command);
+			} catch (DecryptException) {
+				return null;
+			}
+		}
+		if (!is_string($command) || preg_match('/^O:\d+:"([^"]+)"/', $command, $class) !== 1) {
 			return null;
 		}
-		$payload = new self();
-		$payload->visit(str_starts_with($command, 'O:') ? $command : app(Encrypter::class)->decrypt($command));
-		return $payload->models === [] ? null : $payload;
+		// A handler of the application's own can take the job out of an envelope.
+		$hasJob = is_a($job, $class[1]) || (isset($job->job) && str_contains($command, '"' . $job::class . '":'));
+		if ($hasJob && str_contains($command, 'Identifier')) {
+			$parsed = self::parse($command);
+			if ($parsed === false) {
+				return null;
+			}
+			// The later jobs of a chain are still text, and get their models when they run.
+			$payload->visit(array_diff_key((array) $parsed, ['chained' => true]));
+		}
+		return $payload;
 	}
 
-	public function has(mixed $model): bool
+	/** A quick test, for jobs that may never take a lock. An encrypted payload can hold anything. */
+	public static function mayNameModels(Job $queued): bool
 	{
-		return isset($this->models[Merge::identity($model)]);
+		$command = $queued->payload()['data']['command'] ?? null;
+		return is_string($command) && (!str_starts_with($command, 'O:') || str_contains($command, 'Identifier'));
 	}
 
-	/** @return array<string> */
-	public function relationsOf(Model $model): array
+	public static function classOf(ModelIdentifier $identifier): string
 	{
-		return array_unique($this->models[Merge::identity($model)] ?? []);
+		// @phpstan-ignore function.alreadyNarrowedType (Laravel 11 has no morph aliases here)
+		return (string) (method_exists($identifier, 'getClass') ? $identifier->getClass() : $identifier->class);
+	}
+
+	public function hasSnapshotLike(Model $model): bool
+	{
+		return isset($this->snapshots[self::row($model::class, $model->getRawOriginal())]);
+	}
+
+	private static function row(string $class, mixed $columns): string
+	{
+		return $class . serialize(array_filter((array) $columns, is_scalar(...)));
+	}
+
+	/** It instantiates identifiers only, and so runs no code of the application. */
+	private static function parse(string $serialized): mixed
+	{
+		preg_match_all('/O:\d+:"([\w\\\\]*Identifier)"/', $serialized, $names);
+		$isIdentifier = static fn (string $name): bool =>
+			class_exists($name, false) && is_a($name, ModelIdentifier::class, true);
+		return @unserialize($serialized, ['allowed_classes' => array_filter(array_unique($names[1]), $isIdentifier)]);
 	}
 
 	private function visit(mixed $value, int $depth = 0): void
 	{
 		if ($value instanceof ModelIdentifier) {
-			// @phpstan-ignore function.alreadyNarrowedType (Laravel 11 has no morph aliases here)
-			$class = (string) (method_exists($value, 'getClass') ? $value->getClass() : $value->class);
-			foreach (is_array($value->id) ? $value->id : [$value->id] as $id) {
-				$this->models["$class $id"] = [...$this->models["$class $id"] ?? [], ...$value->relations];
+			$this->identifiers[] = $value;
+			$class = self::classOf($value);
+			foreach (Arr::wrap($value->id) as $id) {
+				$this->mentions[$class][(string) $id] = ($this->mentions[$class][(string) $id] ?? 0) + 1;
 			}
 		} elseif (is_string($value)) {
-			// A queued closure is a serialized string inside the serialized job. No other class is instantiated.
+			// A queued closure is a serialized string inside the serialized job.
 			if (preg_match('/^[Oa]:\d/', $value) === 1 && str_contains($value, ModelIdentifier::class)) {
-				$this->visit(@unserialize($value, ['allowed_classes' => [ModelIdentifier::class]]));
+				$this->visit(self::parse($value));
 			}
 		} elseif (is_array($value)) {
 			foreach ($depth < self::MAX_ARRAY_DEPTH ? $value : [] as $item) {
@@ -66,7 +115,11 @@ final class Payload
 			}
 		} elseif (is_object($value) && !isset($this->visited[spl_object_id($value)])) {
 			$this->visited[spl_object_id($value)] = $value;
-			$this->visit((array) $value);
+			$parts = (array) $value;
+			if (isset($parts["\0*\0original"], $parts['__PHP_Incomplete_Class_Name'])) {
+				$this->snapshots[self::row($parts['__PHP_Incomplete_Class_Name'], $parts["\0*\0original"])] = true;
+			}
+			$this->visit($parts);
 		}
 	}
 }
