@@ -10,10 +10,12 @@ use DomainException;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
+use RedisLock\Pdo\Schema;
 use RedisLock\Symfony\Messenger\ContentionStamp;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Work;
+use ReflectionProperty;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
@@ -91,6 +93,68 @@ final class LockFirstTest extends FenceTestCase
 		});
 		$this->assertRefused(fn () => $shop->handle(fn () => $this->fail('It ran.')));
 		$this->assertSame([[], false], [$shop->notes(), self::isHeld($shop)]);
+	}
+
+	/** The second message finds the tenant's entity still loaded, while the connection is back at the default. */
+	#[TestWith(['sqlite', true])]
+	#[TestWith(['sqlite', false])]
+	#[TestWith(['pgsql', true])]
+	#[TestWith(['pgsql', false])]
+	#[TestWith(['mysql', true])]
+	public function testAMiddlewareMaySwitchTheTenant(string $driver, bool $hasDefaultFences): void
+	{
+		$shop = $this->shop($driver, self::BUS);
+		[$enter, $leave, $remove] = self::tenant($shop);
+		$shop->service('outer')->around = static function (Envelope $envelope, Closure $next) use ($enter, $leave) {
+			$enter();
+			try {
+				return $next($envelope);
+			} finally {
+				$leave();
+			}
+		};
+		try {
+			$enter();
+			$shop->db->executeStatement('CREATE TABLE counters (id INT, n INT)');
+			$shop->db->insert('counters', ['id' => 1, 'n' => 1000]);
+			Schema::create($shop->db->getNativeConnection());
+			$rows = $shop->db->fetchOne('SELECT COUNT(*) FROM redislock_fences');
+			$leave();
+			if (!$hasDefaultFences) {
+				$shop->dropTables('redislock_fences');
+			}
+			$increment = static fn (): int => ++$shop->entities->find(Counter::class, 1)->n;
+			$seen = [$shop->handle($increment), $shop->handle($increment)];
+			$enter();
+			$stored = $shop->db->fetchFirstColumn('SELECT n FROM counters');
+			$claims = $shop->db->fetchOne('SELECT COUNT(*) FROM redislock_fences') - $rows;
+			$this->assertSame([[1001, 1002], [1002], 1, [0, 0]], [$seen, $stored, $claims, $shop->counters()]);
+		} finally {
+			$shop->db->close();
+			$remove();
+		}
+	}
+
+	/** @return array{Closure, Closure, Closure} to enter an empty database, to leave it and to remove it */
+	private static function tenant(Shop $shop): array
+	{
+		if ($shop->driver === 'sqlite') {
+			[$default, $path] = [$shop->db->getParams(), "$shop->folder/tenant.sqlite"];
+			$use = static function (array $parameters) use ($shop): void {
+				$shop->db->close();
+				(new ReflectionProperty(Connection::class, 'params'))->setValue($shop->db, $parameters);
+			};
+			return [fn () => $use(['path' => $path] + $default), fn () => $use($default), fn () => unlink($path)];
+		}
+		[$use, $default, $drop] = $shop->driver === 'pgsql'
+			? ['SET search_path TO', 'public', 'DROP SCHEMA tenant CASCADE']
+			: ['USE', 'shop', 'DROP SCHEMA tenant'];
+		$shop->other->exec('CREATE SCHEMA tenant');
+		return [
+			fn () => $shop->db->executeStatement("$use tenant"),
+			fn () => $shop->db->executeStatement("$use $default"),
+			fn () => $shop->other->exec($drop),
+		];
 	}
 
 	public function testAMessageThatAMiddlewareEndsHasNoMinimumHold(): void
