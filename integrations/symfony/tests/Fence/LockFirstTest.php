@@ -189,6 +189,17 @@ final class LockFirstTest extends FenceTestCase
 		$this->assertSame([['handled'], ['handled', 'sent']], [$shop->consume(), $shop->notes()]);
 	}
 
+	#[TestWith([[]])]
+	#[TestWith([['sync']])]
+	public function testADroppedMessageDoesNotLookRequeued(array $route): void
+	{
+		$shop = $this->shop('sqlite');
+		($other = $shop->service(Client::class)->lock('a'))->acquire();
+		$work = new Work(fn () => $this->fail('It ran.'));
+		$dropped = $shop->dispatch($work, new LockStamp('a', dropIfHeld: true), new TransportNamesStamp($route));
+		$this->assertSame([null, true], [$dropped->last(ContentionStamp::class), $other->release()]);
+	}
+
 	public function testAWorkerDropsNoMessageBecauseOfItsSendersLock(): void
 	{
 		$shop = $this->shop(settings: ['middleware' => ['outer']]);
