@@ -24,6 +24,11 @@ final class EarlyReads
 		$this->entities = $needsLock ? $databases->loadedEntities() : null;
 	}
 
+	public function restoreEntities(): void
+	{
+		array_map(IdentityMap::restore(...), $this->entities ?? []);
+	}
+
 	/**
 	 * @param bool $withEntities also those that were loaded since the dispatch began
 	 * @return bool false if a transaction keeps its snapshot

@@ -95,7 +95,7 @@ final class LockFirstTest extends FenceTestCase
 		$this->assertSame([[], false], [$shop->notes(), self::isHeld($shop)]);
 	}
 
-	/** The second message finds the tenant's entity still loaded, while the connection is back at the default. */
+	/** A later message finds the tenant's entities still loaded, while the connection is back at the default. */
 	#[TestWith(['sqlite', true])]
 	#[TestWith(['sqlite', false])]
 	#[TestWith(['pgsql', true])]
@@ -117,18 +117,24 @@ final class LockFirstTest extends FenceTestCase
 			$enter();
 			$shop->db->executeStatement('CREATE TABLE counters (id INT, n INT)');
 			$shop->db->insert('counters', ['id' => 1, 'n' => 1000]);
+			$shop->db->insert('counters', ['id' => 3, 'n' => 30]);
 			Schema::create($shop->db->getNativeConnection());
 			$rows = $shop->db->fetchOne('SELECT COUNT(*) FROM redislock_fences');
 			$leave();
 			if (!$hasDefaultFences) {
 				$shop->dropTables('redislock_fences');
 			}
-			$increment = static fn (): int => ++$shop->entities->find(Counter::class, 1)->n;
+			// The default database has no such row.
+			$kept = $shop->handle(static fn (): Counter => $shop->entities->find(Counter::class, 3));
+			$increment = static function () use ($shop, $kept): int {
+				$kept->n++;
+				return ++$shop->entities->find(Counter::class, 1)->n;
+			};
 			$seen = [$shop->handle($increment), $shop->handle($increment)];
 			$enter();
-			$stored = $shop->db->fetchFirstColumn('SELECT n FROM counters');
+			$stored = $shop->db->fetchFirstColumn('SELECT n FROM counters ORDER BY id');
 			$claims = $shop->db->fetchOne('SELECT COUNT(*) FROM redislock_fences') - $rows;
-			$this->assertSame([[1001, 1002], [1002], 1, [0, 0]], [$seen, $stored, $claims, $shop->counters()]);
+			$this->assertSame([[1001, 1002], [1002, 32], 1, [0, 0]], [$seen, $stored, $claims, $shop->counters()]);
 		} finally {
 			$shop->db->close();
 			$remove();
