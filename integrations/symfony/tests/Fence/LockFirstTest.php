@@ -10,10 +10,12 @@ use DomainException;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
+use RedisLock\Pdo\Schema;
 use RedisLock\Symfony\Messenger\ContentionStamp;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Work;
+use ReflectionProperty;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
@@ -93,6 +95,74 @@ final class LockFirstTest extends FenceTestCase
 		$this->assertSame([[], false], [$shop->notes(), self::isHeld($shop)]);
 	}
 
+	/** A later message finds the tenant's entities still loaded, while the connection is back at the default. */
+	#[TestWith(['sqlite', true])]
+	#[TestWith(['sqlite', false])]
+	#[TestWith(['pgsql', true])]
+	#[TestWith(['pgsql', false])]
+	#[TestWith(['mysql', true])]
+	public function testAMiddlewareMaySwitchTheTenant(string $driver, bool $hasDefaultFences): void
+	{
+		$shop = $this->shop($driver, self::BUS);
+		[$enter, $leave, $remove] = self::tenant($shop);
+		$shop->service('outer')->around = static function (Envelope $envelope, Closure $next) use ($enter, $leave) {
+			$enter();
+			try {
+				return $next($envelope);
+			} finally {
+				$leave();
+			}
+		};
+		try {
+			$enter();
+			$shop->db->executeStatement('CREATE TABLE counters (id INT, n INT)');
+			$shop->db->insert('counters', ['id' => 1, 'n' => 1000]);
+			$shop->db->insert('counters', ['id' => 3, 'n' => 30]);
+			Schema::create($shop->db->getNativeConnection());
+			$rows = $shop->db->fetchOne('SELECT COUNT(*) FROM redislock_fences');
+			$leave();
+			if (!$hasDefaultFences) {
+				$shop->dropTables('redislock_fences');
+			}
+			// The default database has no such row.
+			$kept = $shop->handle(static fn (): Counter => $shop->entities->find(Counter::class, 3));
+			$increment = static function () use ($shop, $kept): int {
+				$kept->n++;
+				return ++$shop->entities->find(Counter::class, 1)->n;
+			};
+			$seen = [$shop->handle($increment), $shop->handle($increment)];
+			$enter();
+			$stored = $shop->db->fetchFirstColumn('SELECT n FROM counters ORDER BY id');
+			$claims = $shop->db->fetchOne('SELECT COUNT(*) FROM redislock_fences') - $rows;
+			$this->assertSame([[1001, 1002], [1002, 32], 1, [0, 0]], [$seen, $stored, $claims, $shop->counters()]);
+		} finally {
+			$shop->db->close();
+			$remove();
+		}
+	}
+
+	/** @return array{Closure, Closure, Closure} to enter an empty database, to leave it and to remove it */
+	private static function tenant(Shop $shop): array
+	{
+		if ($shop->driver === 'sqlite') {
+			[$default, $path] = [$shop->db->getParams(), "$shop->folder/tenant.sqlite"];
+			$use = static function (array $parameters) use ($shop): void {
+				$shop->db->close();
+				(new ReflectionProperty(Connection::class, 'params'))->setValue($shop->db, $parameters);
+			};
+			return [fn () => $use(['path' => $path] + $default), fn () => $use($default), fn () => unlink($path)];
+		}
+		[$use, $default, $drop] = $shop->driver === 'pgsql'
+			? ['SET search_path TO', 'public', 'DROP SCHEMA tenant CASCADE']
+			: ['USE', 'shop', 'DROP SCHEMA tenant'];
+		$shop->other->exec('CREATE SCHEMA tenant');
+		return [
+			fn () => $shop->db->executeStatement("$use tenant"),
+			fn () => $shop->db->executeStatement("$use $default"),
+			fn () => $shop->other->exec($drop),
+		];
+	}
+
 	public function testAMessageThatAMiddlewareEndsHasNoMinimumHold(): void
 	{
 		$shop = $this->shop(settings: self::BUS);
@@ -123,6 +193,17 @@ final class LockFirstTest extends FenceTestCase
 		$shop->dispatch($work, new LockStamp('a', minHold: 600.0, fenceWrites: $isFenced));
 		$this->assertSame([$isFenced, false, ['sent']], [$whileSending, self::isHeld($shop), $shop->notes()]);
 		$this->assertSame([['handled'], ['handled', 'sent']], [$shop->consume(), $shop->notes()]);
+	}
+
+	#[TestWith([[]])]
+	#[TestWith([['sync']])]
+	public function testADroppedMessageDoesNotLookRequeued(array $route): void
+	{
+		$shop = $this->shop('sqlite');
+		($other = $shop->service(Client::class)->lock('a'))->acquire();
+		$work = new Work(fn () => $this->fail('It ran.'));
+		$dropped = $shop->dispatch($work, new LockStamp('a', dropIfHeld: true), new TransportNamesStamp($route));
+		$this->assertSame([null, true], [$dropped->last(ContentionStamp::class), $other->release()]);
 	}
 
 	public function testAWorkerDropsNoMessageBecauseOfItsSendersLock(): void
