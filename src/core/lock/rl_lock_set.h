@@ -21,7 +21,7 @@ typedef struct rl_lock_set {
 bool rl_lock_set_sort(rl_lock_set *set);
 
 /*
- * Takes all of them within wait_ms plus seven command timeouts. RL_OK: all are held. Otherwise none is; RL_NO: somebody
+ * Takes all of them within wait_ms plus nine command timeouts. RL_OK: all are held. Otherwise none is; RL_NO: somebody
  * else held one.
  */
 rl_status rl_lock_set_acquire(rl_lock_set *set, const rl_client *client, int64_t wait_ms, rl_error *error);

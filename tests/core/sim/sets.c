@@ -9,7 +9,7 @@
 enum {
 	NAMES = 8,
 	/* Promise 7 of docs/guarantees.md: command timeouts beside the wait. */
-	ACQUIRE_TIMEOUTS = 7,
+	ACQUIRE_TIMEOUTS = 9,
 	RELEASE_TIMEOUTS = 3,
 	RENEW_TIMEOUTS = 2,
 	/* poll() counts whole milliseconds, and a set makes several waits. */

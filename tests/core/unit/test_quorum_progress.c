@@ -303,6 +303,30 @@ static void a_free_set_succeeds_if_each_answer_is_in_time(void **state)
 	free_set(&set);
 }
 
+/* That try ends after the wait. Two grants, two raises and the renewal follow it. */
+static void a_set_succeeds_if_it_gets_a_held_name_with_the_last_try(void **state)
+{
+	fixture *f = *state;
+	rl_lock locks[NAMES];
+	rl_lock_set set = make_set(f, locks, NAMES);
+	const int64_t began = sim_now;
+
+	for (int i = 0; i < NAMES; i++) {
+		set_key(0, locks[i].keys.fence, "1790003600000000");
+	}
+	for (int node = 0; node < NODES; node++) {
+		const rl_slice key = locks[1].keys.lock;
+		const store_text words[] = {{"SET", 3}, {key.data, key.length}, {"holder", 6}, {"PX", 2}, {"2000", 4}};
+
+		store_run(&node_all[node].store, words, 5);
+	}
+	world_always(1, ANY, (world_plan) {.travel_us = 950 * MS});
+	world_always(2, ANY, (world_plan) {.travel_us = 960 * MS});
+	assert_int_equal(rl_lock_set_acquire(&set, f->client, 3000, &f->error), RL_OK);
+	assert_in_range(sim_now - began, 9 * S, 11 * S);
+	free_set(&set);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin_quorum, end)
 
 int main(void)
@@ -320,6 +344,7 @@ int main(void)
 		TEST(stale_keys_on_one_node_cost_a_set_no_round_trip),
 		TEST(a_probe_does_not_wait_again_for_a_hung_node),
 		TEST(a_free_set_succeeds_if_each_answer_is_in_time),
+		TEST(a_set_succeeds_if_it_gets_a_held_name_with_the_last_try),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
