@@ -39,7 +39,7 @@ final class GaleraTest extends DatabaseTestCase
 		$forms = ['fenceWrites', 'fenceWrites transaction', 'fencedTransaction'];
 		$push = fn (int $job) => Queue::push(new Increment("race {$forms[$job % 3]}"));
 		array_map($race->addWorker(...), array_fill(0, 4, $this->program('queue:work', '--sleep=0.02', '--quiet')));
-		$race->run($jobs = (int) getenv('TEST_RACE_JOBS') ?: 60, $push, static fn (): bool => Queue::size() === 0);
+		$jobs = $race->run((int) getenv('TEST_RACE_JOBS') ?: 60, $push, static fn (): bool => Queue::size() === 0);
 		$this->assertSame([$jobs, 0], [$database->committed(), $database->lost()]);
 	}
 

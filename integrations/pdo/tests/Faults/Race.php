@@ -17,12 +17,17 @@ final class Race
 {
 	private const JOBS_PER_FAULT = 15;
 
+	/** About every second pause hits a holder, so chance alone does not use these up. */
+	private const EXTRA_ROUNDS = 60;
+
 	private RedisServer $redis;
 
 	private readonly int $port;
 
 	/** @var list<Worker> */
 	private array $workers = [];
+
+	private bool $hasPausedHolder = false;
 
 	public function __construct(private readonly CounterDatabase $database)
 	{
@@ -55,16 +60,27 @@ final class Race
 	 *
 	 * @param Closure(int): mixed $queue queues the job with that number
 	 * @param Closure(): bool $isEmpty whether the queue is
+	 * @return int how many were queued: whole rounds, and more of them until a pause has hit a holder
 	 */
-	public function run(int $jobs, Closure $queue, Closure $isEmpty): void
+	public function run(int $jobs, Closure $queue, Closure $isEmpty): int
 	{
 		$random = new Randomizer(new Mt19937(1));
-		foreach (array_chunk(range(0, $jobs - 1), self::JOBS_PER_FAULT) as $round => $numbers) {
-			array_map($queue, $numbers);
-			$this->await(fn (): bool => $this->database->committed() > $numbers[0] || $isEmpty());
-			$round % 3 === 2 ? $this->failOver() : $this->pause($random);
+		$rounds = (int) ceil($jobs / self::JOBS_PER_FAULT);
+		for ($round = 0; $round < $rounds || !$this->hasPausedHolder; $round++) {
+			if ($round === $rounds + self::EXTRA_ROUNDS) {
+				throw new RuntimeException('no pause has hit a holder');
+			}
+			$first = $round * self::JOBS_PER_FAULT;
+			array_map($queue, range($first, $first + self::JOBS_PER_FAULT - 1));
+			$this->await(fn (): bool => $this->database->committed() > $first || $isEmpty());
+			if ($round % 3 === 2) {
+				$this->failOver();
+			} else {
+				$this->pause($random);
+			}
 		}
 		$this->await($isEmpty);
+		return $round * self::JOBS_PER_FAULT;
 	}
 
 	private function await(Closure $condition): void
@@ -80,8 +96,24 @@ final class Race
 	{
 		$paused = array_slice($random->shuffleArray($this->workers), 0, intdiv(count($this->workers) + 1, 2));
 		array_map(static fn (Worker $worker) => $worker->signal(SIGSTOP), $paused);
-		usleep(1_150_000);
+		usleep(600_000);
+		// A holder that runs would have released or renewed its lock by now. This lease ends within the pause.
+		if ($this->leaseEndsWithin(400)) {
+			$this->hasPausedHolder = true;
+		}
+		usleep(550_000);
 		array_map(static fn (Worker $worker) => $worker->signal(SIGCONT), $paused);
+	}
+
+	/** Of the lock "counter", whatever its prefix. A reservation for a waiter does not count. */
+	private function leaseEndsWithin(int $milliseconds): bool
+	{
+		$script = <<<'LUA'
+			local key = redis.call('KEYS', '[^{]*counter')[1]
+			return key and not string.find(redis.call('GET', key), '^handoff:') and redis.call('PTTL', key) or 0
+			LUA;
+		$left = $this->redis->connect()->must('EVAL', $script, '0');
+		return $left > 0 && $left <= $milliseconds;
 	}
 
 	private function failOver(): void

@@ -115,7 +115,7 @@ final class FaultsTest extends TestCase
 		// On MySQL, Messenger 6.4 and 7 keep a handled message for a while, with a date in the year 9999.
 		$waiting = "SELECT COUNT(*) FROM messenger_messages WHERE delivered_at IS NULL OR delivered_at < '9999-01-01'";
 		$isEmpty = static fn (): bool => $database->pdo->query($waiting)->fetchColumn() === 0;
-		$race->run($jobs = (int) getenv('TEST_RACE_JOBS') ?: 90, $send, $isEmpty);
+		$jobs = $race->run((int) getenv('TEST_RACE_JOBS') ?: 90, $send, $isEmpty);
 		$kernel->shutdown();
 		$this->assertSame([$jobs, 0], [$database->committed(), $database->lost()]);
 	}
