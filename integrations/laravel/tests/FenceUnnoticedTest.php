@@ -185,6 +185,29 @@ final class FenceUnnoticedTest extends DatabaseTestCase
 		$this->assertStringContainsString('Read in chunks', $problem->getMessage());
 	}
 
+	#[TestWith([false], 'mysql')]
+	#[TestWith([true], 'mysql, killed')]
+	public function testACursorThatOutlivesItsJobLeavesThePrimaryFree(bool $isKilled): void
+	{
+		$options = [PDO::MYSQL_ATTR_USE_BUFFERED_QUERY => false];
+		$this->useDatabase('mysql', ['read' => ['options' => $options], 'write' => [], 'options' => $options]);
+		// More than a socket holds, so that the server is still sending.
+		$query = "SELECT REPEAT('x', 4000000) FROM counters, counters AS b";
+		$rows = $this->job(function () use ($query, $isKilled) {
+			$session = DB::scalar('SELECT CONNECTION_ID()');
+			$rows = DB::cursor($query);
+			$rows->current();
+			if ($isKilled) {
+				$this->database->pdo->exec("KILL $session");
+			}
+			return $rows;
+		});
+		$this->assertTrue($this->note());
+		$problem = $this->thrownBy(fn () => $this->assertSame(4, iterator_count($rows)));
+		$this->assertSame($isKilled, str_contains((string) $problem?->getMessage(), 'has lost rows'));
+		$this->assertSame($isKilled, $problem !== null);
+	}
+
 	private function assertBothFormsCommitUnlessLate(Closure $work): void
 	{
 		foreach ([true, false] as $fences) {
