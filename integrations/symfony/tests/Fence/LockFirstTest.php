@@ -314,4 +314,22 @@ final class LockFirstTest extends FenceTestCase
 		$shop->dispatch($outer, Shop::stamp('a', $isFenced));
 		$this->assertSame([['inner', 'middleware', 'outer'], false], [$shop->notes(), self::isHeld($shop)]);
 	}
+
+	#[TestWith([[]])]
+	#[TestWith([['sync']])]
+	public function testARefusalInANestedTransactionLeavesNoneOpen(array $route): void
+	{
+		$shop = $this->shop('sqlite', self::BUS);
+		self::before($shop, 'outer', static function () use ($shop): void {
+			$shop->overtake();
+		});
+		if (method_exists($shop->db, 'getEventManager')) {
+			$shop->db->setNestTransactionsWithSavepoints(true);
+		}
+		$work = new Work(static fn (Connection $db) => $db->transactional(
+			static fn () => $db->insert('notes', ['body' => 'late']),
+		));
+		$this->assertRefused(static fn () => $shop->dispatch($work, Shop::stamp(), new TransportNamesStamp($route)));
+		$this->assertSame([0, []], [$shop->db->getTransactionNestingLevel(), $shop->notes()]);
+	}
 }
