@@ -389,9 +389,7 @@ static void a_lock_that_comes_during_a_renewal_is_not_forgotten(void **state)
 	/* A first try fails. */
 	world_pass(26 * S);
 	world_next(RL_SCRIPT_RENEW, (world_plan) {.reply = "-ERR not now\r\n"});
-	rl_thread_begin_work();
-	rl_keeper_work();
-	rl_thread_end_work();
+	pass(10 * MS);
 	world_pass(100 * MS);
 	/* The second one takes long enough to tell the owner. */
 	atomic_store(&f->lock.kept->listens, true);
