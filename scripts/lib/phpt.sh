@@ -87,6 +87,8 @@ is_chosen() {
 run_phpt() {
 	local variant=$1 so=$2 php=$3 label=$4 part=${5:-all} copy=$build_root/phpt-$1 options tests status=0 file busy=1
 	[ "$part" != timed ] || copy+=-timed busy=''
+	# The group harness runs a few tests again, and must leave the times and the failures of all.
+	[ -z "${filter:-}" ] || copy+=-filtered
 	rm -rf "$copy"
 	mkdir -p "$copy/tests"
 	cp -R "$root/bin" "$root/tool" "$root/man" "$copy"

@@ -27,8 +27,10 @@ same($empty, $client->inspect('job'), 'the fence key is lost');
 
 redis()->must('SET', lock_key('job'), "other\0library");
 same(['held' => true, 'token' => "other\0library", 'remaining' => INF, 'fence' => null, 'waiters' => false], $client->inspect('job'), 'a lock without a time to live');
-redis()->must('SET', lock_key('job'), 'soon over', 'PX', 1500);
-between(0.0, 1.5, $client->inspect('job')['remaining'], 'a short rest is a fraction');
+redis()->must('SET', lock_key('job'), 'soon over', 'PX', 60_500);
+$began = hrtime(true);
+[$before, $rest] = [redis()->must('PTTL', lock_key('job')) / 1000, $client->inspect('job')['remaining']];
+between($before - (hrtime(true) - $began) / 1e9 - 0.002, $before, $rest, 'the rest has its fraction of a second');
 redis()->must('SET', lock_key('job'), 'handoff:123', 'PX', 60000);
 same($empty, $client->inspect('job'), 'a reservation for a waiter is not held');
 redis()->must('SET', side_key(lock_key('job'), 'wait'), '1', 'PX', 60000);

@@ -11,6 +11,7 @@ opcache.jit=disable
 require __DIR__ . '/kept.inc';
 require __DIR__ . '/../include/cluster.inc';
 require __DIR__ . '/../include/sentinel.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $nodes = [RedisServer::start(), RedisServer::start(), RedisServer::start()];
 $watched = new Watched();
@@ -53,7 +54,7 @@ $job = function () use ($nodes, $lock, &$left) {
 	}
 };
 throws(RedisLock\LostException::class, fn () => $lock->synchronized($job), 'no majority', 'its lease is about to end, and Redis does not renew it');
-between(0.001, 1.0, $left, 'told while the lease still lasts');
+lasts(0.0, 0.999, 1.0 - $left, 'told while the lease still lasts');
 $nodes[1]->signal('CONT');
 done();
 ?>

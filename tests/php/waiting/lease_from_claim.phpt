@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
+require __DIR__ . '/../include/timed.inc';
 
 $queue = new Queue();
 $client = $queue->server->client(prefix());
@@ -23,8 +24,8 @@ $waiter = new Worker(<<<'PHP'
 $queue->waitForBlocked(1);
 usleep(3_000_000);
 same(true, $holder->release(), 'the holder gives it back after 3 s');
-between(5.5, 7.999, $waiter->hear(), 'remaining()');
-between(5001, 8000, $queue->redis->must('PTTL', lock_key('job')), 'the lease in Redis');
+lasts(0.001, SLACK, 8.0 - $waiter->hear(), 'what remaining() lacks');
+lasts(0.0, 2.999, 8.0 - $queue->redis->must('PTTL', lock_key('job')) / 1000, 'what the lease in Redis lacks');
 done();
 ?>
 --EXPECT--
