@@ -15,7 +15,7 @@
  * The first rule that takes something decides.
  *
  * A rule that has taken nothing fails the test at done(), because its fault never arrived. If one line gives a rule to
- * several proxies, one of them is enough: a client need not ask every node. A rule that only closes a way around
+ * several proxies, one of them is enough: a client need not ask every node. A rule that is no fault, or only closes a way around
  * the fault says `optional: true`.
  *
  * What can be done with a command:
