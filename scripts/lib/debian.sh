@@ -178,7 +178,7 @@ make_php() {
 }
 
 # What a root needs beside a PHP of some version to build and test in.
-root_packages="gcc make autoconf pkg-config libhiredis-dev libssl-dev openssl libcmocka-dev git iproute2 iptables libfaketime
+root_packages="gcc make autoconf pkg-config libhiredis-dev libssl-dev openssl libcmocka-dev git iproute2 iptables
 	liblua5.1-0-dev php-parser procps ca-certificates mandoc man-db nutcracker"
 
 # The three things that scripts/matrix keeps in the cache. Each sets $cached.

@@ -11,7 +11,7 @@ require_once __DIR__ . '/check.inc';
 const SLACK = 2.5;
 
 /**
- * As between(), for a duration. With TEST_BUSY the test runs again, for another build or platform and beside other work.
+ * As between(), for a duration. With TEST_BUSY the test runs again, on another build and beside other work.
  * A duration then says nothing about the code, so only the lower bound counts.
  */
 function lasts(float $least, float $most, mixed $seconds, string $what): void

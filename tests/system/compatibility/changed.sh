@@ -29,7 +29,7 @@ users_of() {
 	if [[ $(basename "$1") == [[:upper:]]* ]]; then
 		while [ "$found" != "$before" ]; do
 			before=$found
-			names=$(sed 's|.*/||; s/\.php$//' <<<"$found")
+			names=$(xargs -d '\n' basename -a -s .php <<<"$found")
 			found=$({ echo "$found"; grep -rlwF "$names" "$2"; } | sort -u)
 		done
 	fi
