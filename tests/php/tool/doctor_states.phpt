@@ -88,6 +88,8 @@ $single->release();
 
 // A replica that will be the master, with its clock.
 $replica = new ServerWithClock(tcp: true);
+// A clock that jumps by a minute would be the default timeout, and the replica would drop its master for a moment.
+$replica->server->connect()->must('CONFIG', 'SET', 'repl-timeout', '3600');
 $replica->server->connect()->must('REPLICAOF', '127.0.0.1', $master->port);
 wait_until(fn () => str_contains($master->connect()->info('replication')['slave0'] ?? '', 'online'), 'the replica is there');
 check(!isset(doctor([], $at($master->dsn()))['ids']['clock-replica']), 'its clock is right');
