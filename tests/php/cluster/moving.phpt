@@ -40,6 +40,8 @@ foreach ($ways as $way => $move) {
 		$move(lock_key($names[array_rand($names)]));
 		usleep(random_int(0, 50_000));
 	}
+	// The last look at the locks has no wait in which the nodes could come to agree.
+	$cluster->settle();
 	$seen = $traffic->end();
 	same([], $seen['errors'], "$way: no error");
 	same([0, 0], [$seen['not ours'], $seen['in vain']], "$way: nothing was lost, nobody waited in vain");
