@@ -8,6 +8,9 @@ use LogicException;
 use PDO;
 use PDOException;
 use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Writes\Atomic;
+use RedisLock\Pdo\Writes\FenceTable;
+use RedisLock\Pdo\Writes\IdRow;
 use Throwable;
 
 /**
@@ -41,6 +44,9 @@ final class FenceGuard
 	private readonly Closure $connection;
 
 	private readonly string $table;
+
+	/** Kept, because a new one has to ask MySQL about its session. */
+	private ?FenceTable $rows = null;
 
 	/**
 	 * @param PDO|Closure(): PDO $connection the connection whose transactions are to be guarded. A closure is asked every
@@ -129,9 +135,39 @@ final class FenceGuard
 		}
 	}
 
+	/**
+	 * Runs the callback in a checked transaction that also records the id, unless the id is recorded already. So for
+	 * one id, the callback's writes on this connection commit together, and at most once.
+	 *
+	 * In an open transaction it uses a savepoint, and the id commits with that transaction.
+	 *
+	 * @param string $id names the work: 1 to 1024 bytes, any bytes. All resources of a table share their ids
+	 * @param callable(): mixed $callback reads and writes. It must neither end the transaction nor swallow its errors
+	 * @return bool false if the id was there, and the callback has not run
+	 * @throws StaleFenceException if a larger fence has been seen
+	 * @throws NotInTransactionException if the transaction has ended inside the callback
+	 * @throws PDOException as check(). Calling once() again is safe, even if the COMMIT got no answer
+	 */
+	public function once(string $resource, int $fence, string $id, callable $callback): bool
+	{
+		self::validate($resource, $fence);
+		$row = new IdRow($id, $fence);
+		$pdo = ($this->connection)();
+		$rows = $this->rows = $this->rows?->uses($pdo) ? $this->rows : new FenceTable($pdo, $this->table, '');
+		return Atomic::run($rows, function () use ($pdo, $rows, $resource, $fence, $row, $callback): bool {
+			$this->checkInTransaction($pdo, Dialect::of($pdo, $this->table), $resource, $fence);
+			$isNew = $rows->insert($row);
+			if ($isNew) {
+				$callback();
+			}
+			return $isNew;
+		});
+	}
+
 	private function checkInTransaction(PDO $pdo, Dialect $dialect, string $resource, int $fence): void
 	{
-		$seen = $dialect->raise($pdo, $resource, $fence);
+		$key = IdRow::avoid($resource);
+		$seen = $dialect->raise($pdo, $key, $fence);
 		$largest = $seen->fence;
 		if ($seen->isNew) {
 			// Either nobody has ever asked about this resource, or its row was cleaned up. In the second case it held a
@@ -139,7 +175,7 @@ final class FenceGuard
 			$floor = $dialect->floor($pdo);
 			if ($floor > $fence) {
 				// A caller that ignores the exception and commits must not leave a row that knows less than the floor.
-				$dialect->raise($pdo, $resource, $floor);
+				$dialect->raise($pdo, $key, $floor);
 				$largest = $floor;
 			}
 		}

@@ -35,4 +35,12 @@ final class Signals
 			pcntl_signal_dispatch();
 		}
 	}
+
+	/** Whether a signal handler is running: PHP blocks all signals meanwhile. To block SIGKILL changes nothing. */
+	public static function isHandling(): bool
+	{
+		return function_exists('pcntl_sigprocmask')
+			&& pcntl_sigprocmask(SIG_BLOCK, [SIGKILL], $blocked)
+			&& array_diff([SIGALRM, SIGTERM, SIGUSR1], $blocked) === [];
+	}
 }

@@ -1,0 +1,55 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use Closure;
+use PDOException;
+use RedisLock\Pdo\NotInTransactionException;
+use Throwable;
+
+/**
+ * A transaction, or a part of the caller's, on a PDO object whose statements we cannot see.
+ *
+ * Its savepoint does not survive the end of the transaction, so releasing it proves that there was none. PostgreSQL
+ * also refuses that after a swallowed error, where COMMIT would silently roll back.
+ *
+ * @internal
+ */
+final class Atomic
+{
+	/** The errors of RELEASE on PostgreSQL, MySQL and SQLite. */
+	private const NO_SAVEPOINT = '/\[(3B001|25P01|25P02)]|SAVEPOINT \w+ does not exist|no such savepoint/';
+
+	/** @param Closure(): bool $work */
+	public static function run(FenceTable $table, Closure $work): bool
+	{
+		$savepoint = 'SAVEPOINT redislock_' . bin2hex(random_bytes(8));
+		$isNested = $table->inTransaction();
+		try {
+			$table->send($isNested ? [$savepoint] : ['BEGIN', $savepoint]);
+			$result = $work();
+			self::end($table, $isNested ? ["RELEASE $savepoint"] : ["RELEASE $savepoint", 'COMMIT']);
+			return $result;
+		} catch (Throwable $problem) {
+			if ($isNested) {
+				$table->sendIfPossible(["ROLLBACK TO $savepoint", "RELEASE $savepoint"]);
+			} else {
+				$table->rollBack();
+			}
+			throw $problem;
+		}
+	}
+
+	/** @param list<string> $statements */
+	private static function end(FenceTable $table, array $statements): void
+	{
+		try {
+			$table->send($statements);
+		} catch (PDOException $problem) {
+			throw preg_match(self::NO_SAVEPOINT, $problem->getMessage()) === 1
+				? new NotInTransactionException(Once::ENDED, 0, $problem)
+				: $problem;
+		}
+	}
+}

@@ -1,0 +1,46 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use RedisLock\Pdo\CleanUp;
+use ValueError;
+
+/**
+ * The row that records an id of once() in the fence table. This is stored data.
+ *
+ * @internal
+ */
+final class IdRow
+{
+	/** No version of the extension accepts a lock name with "}:redislock:" in it. */
+	private const PREFIX = '}:redislock:once:';
+
+	public const MAX_ID_LENGTH = 1024;
+
+	public readonly string $resource;
+
+	/** For the column fence, by which every version's CleanUp finds old rows. It refuses a table with other numbers. */
+	public readonly int $time;
+
+	/** For the column checks. It tells our own row from one that another worker has inserted after our rollback. */
+	public readonly int $nonce;
+
+	public function __construct(string $id, int $fence, ?string $prefix = null)
+	{
+		if ($id === '' || strlen($id) > self::MAX_ID_LENGTH) {
+			throw new ValueError('The id of once() has 1 to ' . self::MAX_ID_LENGTH . ' bytes, not ' . strlen($id));
+		}
+		$this->resource = self::PREFIX . hash('sha256', $prefix === null ? ":$id" : strlen($prefix) . ":$prefix:$id");
+		// Not this machine's clock if we can avoid it: the largest fence is what keeps the floor out of the future.
+		$this->time = $fence >= CleanUp::FIRST_TIME ? $fence : time() * 1_000_000;
+		$this->nonce = random_int(1, PHP_INT_MAX >> 1);
+	}
+
+	/** Keeps a lock's row off the keys of ids: Symfony and FenceGuard accept names that the extension refuses. */
+	public static function avoid(string $resource): string
+	{
+		$isOfId = str_starts_with($resource, self::PREFIX) && strlen($resource) === strlen(self::PREFIX) + 64;
+		return $isOfId ? 'sha256:' . hash('sha256', $resource) : $resource;
+	}
+}

@@ -1,0 +1,57 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\NotInTransactionException;
+
+/**
+ * A callback of once() while it runs on a FencedConnection. No write may commit apart from its id.
+ *
+ * @internal
+ */
+final class Once
+{
+	public const ENDED = 'The transaction of once() has ended inside its callback. Do not commit or roll it back '
+		. 'there, and let database errors pass';
+
+	/** The session's number of setbacks when the id was last seen. */
+	private int $setbacks;
+
+	public function __construct(
+		public readonly FencedConnection $session,
+		private readonly FenceTable $table,
+		private readonly IdRow $row,
+	) {
+		$this->setbacks = $session->setbacks;
+	}
+
+	/** @param FencedConnection $session has the same name as ours. After a reconnect it is another one */
+	public function allow(Statement $statement, FencedConnection $session): void
+	{
+		if ($statement->kind === StatementKind::Read || $statement->kind === StatementKind::Rollback) {
+			return;
+		}
+		if ($session === $this->session && $statement->mayCommit() && $this->isIntact()) {
+			throw new CannotFenceException(
+				'This statement may commit a part of the writes of once(). Run it before or after once()',
+			);
+		}
+		// Laravel's timeout rolls back in a signal handler, and lets the job record its failure there.
+		if (($session !== $this->session || !$this->isIntact()) && !Signals::isHandling()) {
+			throw new NotInTransactionException($session === $this->session ? self::ENDED : 'This write would commit '
+				. 'apart from once(), because the connection was replaced or has a second session');
+		}
+	}
+
+	/** Whether the transaction is open and still has the id. It asks the table only after an error or a rollback. */
+	public function isIntact(): bool
+	{
+		if ($this->setbacks !== $this->session->setbacks && !$this->table->has($this->row)) {
+			return false;
+		}
+		$this->setbacks = $this->session->setbacks;
+		return $this->table->inTransaction();
+	}
+}

@@ -1,0 +1,77 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests\Support;
+
+use PDO;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Writes\FencedConnection;
+use RedisLock\Pdo\Writes\FenceTable;
+use RedisLock\Pdo\Writes\Scope;
+use Throwable;
+
+/** A connection as plain PHP uses it, or as a framework does: through a FencedConnection, and with counted levels. */
+final class Session
+{
+	private readonly ?FencedConnection $fenced;
+
+	private int $level = 0;
+
+	public function __construct(public readonly PDO $pdo, bool $isFramework)
+	{
+		$table = new FenceTable($pdo, FenceGuard::DEFAULT_TABLE, '');
+		$this->fenced = $isFramework ? new FencedConnection($table, 'db', static fn () => false) : null;
+	}
+
+	public function exec(string $sql): void
+	{
+		$run = fn () => $this->pdo->exec($sql);
+		$this->fenced === null ? $run() : $this->fenced->statement($sql, $run);
+	}
+
+	public function begin(): void
+	{
+		$this->level === 0 ? $this->call('begin', 'BEGIN') : $this->exec("SAVEPOINT s$this->level");
+		$this->level++;
+	}
+
+	public function commit(): void
+	{
+		--$this->level === 0 ? $this->call('commit', 'COMMIT') : $this->exec("RELEASE SAVEPOINT s$this->level");
+	}
+
+	public function rollBack(): void
+	{
+		--$this->level === 0 ? $this->call('rollBack', 'ROLLBACK') : $this->exec("ROLLBACK TO s$this->level");
+	}
+
+	public function once(Claim $claim, string $id, callable $callback): bool
+	{
+		if ($this->fenced === null) {
+			return (new FenceGuard($this->pdo))->once($claim->name, $claim->fence, $id, $callback);
+		}
+		[$scope, $before] = [Scope::open([$claim], ['db']), $this->level];
+		try {
+			$this->begin();
+			$hasRun = $this->fenced->once($claim, $id, $callback, fn () => $this->level);
+			$this->commit();
+			return $hasRun;
+		} finally {
+			while ($this->level > $before) {
+				try {
+					$this->rollBack();
+				} catch (Throwable) {
+					// The transaction is gone.
+				}
+			}
+			$scope->close();
+		}
+	}
+
+	private function call(string $method, string $sql): void
+	{
+		$run = fn () => $this->pdo->exec($sql) !== false;
+		$this->fenced === null ? $run() : $this->fenced->$method($run);
+	}
+}
