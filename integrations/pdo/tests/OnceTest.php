@@ -201,7 +201,8 @@ final class OnceTest extends TestCase
 	public function testASignalHandlerMayRollBackAndRecordTheFailure(): void
 	{
 		$this->open('sqlite', true);
-		pcntl_signal(SIGUSR2, fn () => [$this->db->rollBack(), $this->db->begin(), $this->write(), $this->db->commit()]);
+		pcntl_signal(SIGUSR2, fn () =>
+			[$this->db->rollBack(), $this->db->begin(), $this->write(), $this->db->commit()]);
 		try {
 			$this->failure(NotInTransactionException::class, 'id', static fn () =>
 				[posix_kill(getmypid(), SIGUSR2), pcntl_signal_dispatch()]);
