@@ -20,6 +20,8 @@ use RedisLock\Pdo\Tests\Support\Peer;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Tests\Support\Session;
 use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Writes\FencedConnection;
+use RedisLock\Pdo\Writes\FenceTable;
 use RuntimeException;
 use Throwable;
 use ValueError;
@@ -269,6 +271,15 @@ final class OnceTest extends TestCase
 		}
 		$this->assertSame(1, (new CleanUp($this->db->pdo))->run());
 		$this->assertSame([true, false, false, false], array_map($this->writeOnce(...), ['63', '61', '0', 'counted']));
+	}
+
+	/** DAMADoctrineTestBundle keeps one PDO object for many kernels. */
+	public function testTheNewestSessionOfAPdoObjectIsFound(): void
+	{
+		$pdo = Server::fresh('sqlite')->connect();
+		$make = static fn (string $name) => new FencedConnection(new FenceTable($pdo, 't', ''), $name, is_null(...));
+		$sessions = array_map($make, ['db', 'db', 'other']);
+		$this->assertSame($sessions[1], FencedConnection::of($pdo, 'db'));
 	}
 
 	public function testItAddsOneStatementToAFencedTransaction(): void

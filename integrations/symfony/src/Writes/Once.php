@@ -42,7 +42,7 @@ final class Once
 		[$level, $inUse] = [$db->getTransactionNestingLevel(), null];
 		try {
 			$db->beginTransaction();
-			$session = FencedConnection::of(Databases::pdo($db, $name))
+			$session = FencedConnection::of(Databases::pdo($db, $name), $name)
 				?? throw new CannotFenceException(self::NO_FENCE);
 			$hasRun = $session->once($claim, $id, function () use ($callback, $flush, &$inUse): void {
 				$inUse = array_filter(array_map(array_filter(...), $this->databases->loadedEntities()));
