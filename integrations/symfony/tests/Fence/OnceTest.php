@@ -92,6 +92,8 @@ final class OnceTest extends FenceTestCase
 	public function testNoFlushWritesWhatAFailedCallbackHasChanged(array $settings): void
 	{
 		$this->app = $this->shop('pgsql', $settings);
+		// Without them, DBAL 3 lets nothing commit after a nested rollback. DBAL 4 always has them.
+		$this->app->db->setNestTransactionsWithSavepoints(true);
 		$handler = function (string $body): void {
 			try {
 				$this->lock()->once('id', fn () => [$this->increment(), throw new DomainException()]);
