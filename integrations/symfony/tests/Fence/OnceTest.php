@@ -120,6 +120,7 @@ final class OnceTest extends FenceTestCase
 		// The raw ROLLBACK leaves what a deadlock on MySQL leaves: DBAL counts a transaction that is gone.
 		$ends = [$db->commit(...), $db->rollBack(...), $db->close(...), $db->beginTransaction(...)];
 		$ends[] = static fn () => $db->transactional(static fn () => $db->executeStatement('ROLLBACK'));
+		$ends[] = static fn () => [$db->beginTransaction(), $db->executeStatement('ROLLBACK')];
 		foreach ($ends as $index => $end) {
 			$this->failureOf(fn () => $this->handleOnce(static function () use ($write, $end): void {
 				$write();
