@@ -74,6 +74,13 @@ final class Once
 		} catch (Throwable) {
 			// The server has ended the transaction, as after MySQL's deadlock. DBAL would go on counting it.
 			$db->close();
+			try {
+				// Only a rollback clears DBAL's rollback-only flag.
+				$db->beginTransaction();
+				$db->rollBack();
+			} catch (Throwable) {
+				$db->close();
+			}
 		}
 	}
 }
