@@ -21,7 +21,30 @@ final class Holder
 	{
 		$queued = $job->job ?? null;
 		$payload = $queued instanceof Job && !$queued instanceof FakeJob ? $queued->payload() : [];
-		return rtrim(($payload['displayName'] ?? get_debug_type($job)) . ' ' . ($payload['uuid'] ?? ''));
+		// A label is cut to 200 bytes, and mayBe() needs the id.
+		$class = mb_strcut((string) ($payload['displayName'] ?? get_debug_type($job)), 0, 163);
+		return rtrim("$class " . ($payload['uuid'] ?? ''));
+	}
+
+	/**
+	 * Whether an earlier delivery of this job may have the lock, and has not finished.
+	 *
+	 * @param list<array<string, mixed>> $holders from all()
+	 */
+	public static function mayBe(object $job, array $holders): bool
+	{
+		$queued = $job->job ?? null;
+		if (!$queued instanceof Job || $queued instanceof FakeJob) {
+			return false;
+		}
+		foreach ($holders ?: [[]] as $holder) {
+			$label = $holder['details']['label'] ?? null;
+			$isSame = $label === null ? $queued->attempts() > 1 : str_ends_with($label, " {$queued->uuid()}");
+			if ($isSame && empty($holder['minHold'])) {
+				return true;
+			}
+		}
+		return false;
 	}
 
 	/** @return array{label?: string|null} to unpack into lock() or semaphore() */
@@ -36,13 +59,14 @@ final class Holder
 		return $client instanceof LockProvider ? $client->inspect($name, details: true) : $client->inspect($name);
 	}
 
-	/** For a log line, which is not worth failing a job for. */
-	public static function find(MutexFactory $client, string $name): string
+	/** @return list<array<string, mixed>> none if Redis fails, because this is not worth failing a job for */
+	public static function all(MutexFactory $client, string $name): array
 	{
 		try {
-			return self::describe(self::inspect($client, $name)) ?? 'unknown';
+			$lock = self::inspect($client, $name);
+			return $lock['holders'] ?? [$lock];
 		} catch (FailureException) {
-			return 'unknown';
+			return [];
 		}
 	}
 
