@@ -33,15 +33,6 @@ final class Extension
 		return extension_loaded('redislock') && (phpversion('redislock') !== '1.0.0' || config('redislock.login') === null);
 	}
 
-	/**
-	 * @param class-string<\Exception> $class one of the extension's or the polyfill's, which tests and laptops may lack
-	 * @return class-string<\Exception>
-	 */
-	public static function exception(string $class): string
-	{
-		return class_exists($class) ? $class : RuntimeException::class;
-	}
-
 	/** @throws RuntimeException if this PHP has not loaded the extension */
 	public static function need(): void
 	{

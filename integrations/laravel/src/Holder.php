@@ -26,25 +26,13 @@ final class Holder
 		return rtrim("$class " . ($payload['uuid'] ?? ''));
 	}
 
-	/**
-	 * Whether an earlier delivery of this job may have the lock, and has not finished.
-	 *
-	 * @param list<array<string, mixed>> $holders from all()
-	 */
-	public static function mayBe(object $job, array $holders): bool
+	/** Whether a result of find() may be an earlier delivery of this job, which has not finished. */
+	public static function mayBe(object $job, string $holder): bool
 	{
 		$queued = $job->job ?? null;
-		if (!$queued instanceof Job || $queued instanceof FakeJob) {
-			return false;
-		}
-		foreach ($holders ?: [[]] as $holder) {
-			$label = $holder['details']['label'] ?? null;
-			$isSame = $label === null ? $queued->attempts() > 1 : str_ends_with($label, " {$queued->uuid()}");
-			if ($isSame && empty($holder['minHold'])) {
-				return true;
-			}
-		}
-		return false;
+		return $queued instanceof Job && !$queued instanceof FakeJob && (str_contains($holder, " {$queued->uuid()} (")
+			? !str_contains($holder, ', finished: ')
+			: $queued->attempts() > 1 && ($holder === 'unknown' || str_ends_with($holder, ' more')));
 	}
 
 	/** @return array{label?: string|null} to unpack into lock() or semaphore() */
@@ -59,14 +47,13 @@ final class Holder
 		return $client instanceof LockProvider ? $client->inspect($name, details: true) : $client->inspect($name);
 	}
 
-	/** @return list<array<string, mixed>> none if Redis fails, because this is not worth failing a job for */
-	public static function all(MutexFactory $client, string $name): array
+	/** For a log line, which is not worth failing a job for. */
+	public static function find(MutexFactory $client, string $name): string
 	{
 		try {
-			$lock = self::inspect($client, $name);
-			return $lock['holders'] ?? [$lock];
+			return self::describe(self::inspect($client, $name)) ?? 'unknown';
 		} catch (FailureException) {
-			return [];
+			return 'unknown';
 		}
 	}
 

@@ -3,28 +3,20 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
-use Illuminate\Contracts\Cache\Lock as LockContract;
 use Illuminate\Contracts\Cache\LockProvider;
 
-/**
- * A lock of Laravel's array, file or database store, with the time of its acquisition as its fence. For the environment
- * "local", where all workers have one clock.
- *
- * @internal
- */
+/** @internal Gives a lock of one of Laravel's own stores what ArrayLock has. Its fence is the time of this machine. */
 final class StockLock
 {
-	private ?LockContract $lock = null;
+	private readonly string $owner;
 
 	private float $since = 0.0;
 
-	private float $until = 0.0;
-
-	private readonly int|false $pid;
+	private int $until = 0;
 
 	public function __construct(private readonly LockProvider $store, private string $name, private readonly int $lease)
 	{
-		$this->pid = getmypid();
+		$this->owner = getmypid() . ':' . bin2hex(random_bytes(16));
 		// The database store has a text column of 255 characters, and takes a refused name for a held lock.
 		$this->name = preg_match('/^[^\0]{1,190}$/uD', $name) === 1 ? $name : hash('sha256', $name);
 	}
@@ -32,32 +24,29 @@ final class StockLock
 	/** dd() and exit skip the job's `finally`. A forked child leaves the lock to its parent. */
 	public function __destruct()
 	{
-		if ($this->lock !== null && $this->pid === getmypid()) {
-			rescue($this->lock->release(...), report: false);
+		if ($this->until > 0 && str_starts_with($this->owner, getmypid() . ':')) {
+			rescue(fn () => $this->releaseAfter(0), report: false);
 		}
 	}
 
 	public function acquire(): bool
 	{
-		$isTaken = $this->take($this->lease);
+		$this->until = $this->store->lock($this->name, $this->lease, $this->owner)->get() ? time() + $this->lease : 0;
 		$this->since = microtime(true);
-		return $isTaken;
+		return $this->until > 0;
 	}
 
 	public function releaseAfter(float $minHold): bool
 	{
-		$left = $this->since + $minHold - microtime(true);
-		try {
-			return $left > 0 ? $this->expireIn($left) : (bool) $this->lock?->release();
-		} finally {
-			$this->lock = null;
-		}
+		[$left, $this->until] = [$this->since + $minHold - microtime(true), 0];
+		return $left > 0 ? $this->expireIn($left) : $this->store->restoreLock($this->name, $this->owner)->release();
 	}
 
 	public function refresh(?float $seconds): bool
 	{
-		$seconds ??= $this->lease;
-		return $this->remaining() > 0 && ($seconds <= $this->remaining() || $this->expireIn($seconds));
+		$seconds = max($seconds ?? $this->lease, $this->remaining());
+		$this->until = $this->remaining() > 0 && $this->expireIn($seconds) ? time() + (int) ceil($seconds) : 0;
+		return $this->until > 0;
 	}
 
 	public function fence(): int
@@ -67,26 +56,13 @@ final class StockLock
 
 	public function remaining(): float
 	{
-		return $this->lock === null ? 0.0 : max(0.0, $this->until - microtime(true));
-	}
-
-	private function take(int $seconds): bool
-	{
-		// These stores count whole seconds.
-		$this->until = time() + $seconds;
-		$lock = $this->store->lock($this->name, $seconds);
-		$this->lock = $lock->get() ? $lock : null;
-		return $this->lock !== null;
+		return max(0.0, $this->until - microtime(true));
 	}
 
 	private function expireIn(float $seconds): bool
 	{
-		$seconds = (int) ceil($seconds);
-		if ($this->lock === null || !method_exists($this->lock, 'refresh')) {
-			// Before a version of Laravel 12, a lock cannot change its expiry.
-			return $this->lock?->release() && $this->take($seconds);
-		}
-		$this->until = time() + $seconds;
-		return $this->lock->refresh($seconds);
+		$lock = $this->store->lock($this->name, (int) ceil($seconds), $this->owner);
+		// Before a version of Laravel 12, a lock cannot change its expiry.
+		return method_exists($lock, 'refresh') ? $lock->refresh() : $lock->release() && $lock->get();
 	}
 }

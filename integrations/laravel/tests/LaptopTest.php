@@ -82,7 +82,8 @@ final class LaptopTest extends DatabaseTestCase
 
 		$two = fn () => (new Fenced('two'))->atMost(2)->dontRelease();
 		$inside = fn ($work) => fn () => $two()->handle(new stdClass(), $work) ?? 'full';
-		$this->assertSame(['runs', 'full'], [$inside($inside(fn () => 'runs'))(), $inside($inside($inside(fn () => 1)))()]);
+		$this->assertSame('runs', $inside($inside(fn () => 'runs'))());
+		$this->assertSame('full', $inside($inside($inside(fn () => 'runs')))());
 
 		$this->runSynchronously(fn () => null, [(new Fenced('held'))->holdAtLeast(600)]);
 		$this->assertFalse($this->isFree('held'));
