@@ -4,43 +4,53 @@ declare(strict_types=1);
 namespace RedisLock\Laravel;
 
 use Illuminate\Cache\ArrayStore as BaseArrayStore;
-use Illuminate\Contracts\Cache\LockProvider;
-use Illuminate\Contracts\Cache\Store as CacheStore;
+use Illuminate\Cache\DatabaseStore;
+use Illuminate\Cache\FileStore;
+use Illuminate\Contracts\Cache\Lock as LockContract;
 
 /**
- * What Fenced has in the tests of an application whose cache store is "array", as Laravel sets it there: a lock and a
- * fence of this process alone. In the environment "local" it has the lock of one of Laravel's own stores.
+ * What Fenced has without Redis. In the tests of an application that is an ArrayLock, which has a fence and a clock of its
+ * own. In the environment "local" it is the lock of one of Laravel's stores, with the time of this machine as its fence.
  *
  * @internal
  */
 final class LocalFence
 {
-	/** @var list<ArrayLock|StockLock> one for each job that may run at the same time */
-	private readonly array $locks;
+	/** @var list<string> one for each job that may run at the same time */
+	private readonly array $names;
 
-	private ArrayLock|StockLock|null $lock = null;
+	private ?LockContract $lock = null;
+
+	/** @var array{name: string, pid: int|false, since: float, until: int}|null of a lock that is no ArrayLock, while we have it */
+	private ?array $held = null;
 
 	/** Several jobs can hold it at the same time, as a Semaphore. */
 	public readonly bool $isShared;
 
-	/** @param int|null $fence the one that it has; null: a new one, each time that it is acquired */
-	public function __construct(public readonly LockProvider&CacheStore $store, string $name, float $lease, ?int $limit = null, private readonly ?int $fence = null)
+	/** @param int|null $fence the one that it has; null: a new one when it is acquired */
+	public function __construct(public readonly BaseArrayStore|FileStore|DatabaseStore $store, string $name, private readonly float $lease, ?int $limit = null, private ?int $fence = null)
 	{
 		$this->isShared = $limit !== null;
-		$names = $limit === null ? [$name] : array_map(static fn (int $number) => "$name:$number", range(1, $limit));
-		$this->locks = array_map(static fn (string $name) => $store instanceof ArrayStore
-			? $store->lock($name, (int) ceil($lease))
-			: new StockLock($store, $name, (int) ceil($lease)), $names);
+		// That store has a text column of 255 characters, and takes a refused name for a held lock.
+		$name = $store instanceof DatabaseStore && !preg_match('/^[^\0]{1,190}$/uD', $name) ? hash('sha256', $name) : $name;
+		$this->names = $limit === null ? [$name] : array_map(static fn (int $number) => "$name:$number", range(1, $limit));
+	}
+
+	/** dd() and exit skip the job's `finally`. A forked child leaves the lock to its parent. */
+	public function __destruct()
+	{
+		if ($this->held !== null && $this->held['pid'] === getmypid()) {
+			rescue($this->release(...), report: false);
+		}
 	}
 
 	/** On the array store it never waits: nobody else is there who could release the lock. */
 	public function acquire(float $wait = 0.0): ?int
 	{
 		for ($end = hrtime(true) + $wait * 1e9;; usleep(50_000)) {
-			foreach ($this->locks as $lock) {
-				if ($lock->acquire()) {
-					$this->lock = $lock;
-					return $this->fence();
+			foreach ($this->names as $name) {
+				if ($this->take($name, (int) ceil($this->lease))) {
+					return $this->fence ??= $this->lock instanceof ArrayLock ? $this->lock->fence() : (int) (microtime(true) * 1e6);
 				}
 			}
 			if ($this->store instanceof BaseArrayStore || hrtime(true) >= $end) {
@@ -49,19 +59,22 @@ final class LocalFence
 		}
 	}
 
-	public function isInTest(): bool
-	{
-		return $this->store instanceof ArrayStore;
-	}
-
 	public function release(bool $confirm = true, float $minHold = 0.0): bool
 	{
-		return (bool) $this->lock?->releaseAfter($minHold);
+		if ($this->lock instanceof ArrayLock) {
+			return $this->lock->releaseAfter($minHold);
+		}
+		$left = ($this->held['since'] ?? 0) + $minHold - microtime(true);
+		$isReleased = $left > 0 ? $this->expireIn((int) ceil($left)) : (bool) $this->lock?->release();
+		$this->held = null;
+		return $isReleased;
 	}
 
 	public function renew(?float $seconds = null): bool
 	{
-		return (bool) $this->lock?->refresh($seconds);
+		return $this->lock instanceof ArrayLock
+			? $this->lock->refresh($seconds)
+			: $this->isHeld() && $this->expireIn((int) ceil(max($seconds ?? $this->lease, $this->remaining())));
 	}
 
 	public function isHeld(): bool
@@ -71,11 +84,31 @@ final class LocalFence
 
 	public function remaining(): float
 	{
-		return $this->lock?->remaining() ?? 0.0;
+		return $this->lock instanceof ArrayLock ? $this->lock->remaining() : max(0.0, ($this->held['until'] ?? 0) - microtime(true));
 	}
 
 	public function fence(): ?int
 	{
-		return $this->fence ?? $this->lock?->fence();
+		return $this->fence;
+	}
+
+	private function take(string $name, int $seconds): bool
+	{
+		$lock = $this->store->lock($name, $seconds);
+		$this->lock = $lock->get() ? $lock : null;
+		$held = ['name' => $name, 'pid' => getmypid(), 'since' => $this->held['since'] ?? microtime(true), 'until' => time() + $seconds];
+		$this->held = $this->lock === null || $lock instanceof ArrayLock ? null : $held;
+		return $this->lock !== null;
+	}
+
+	private function expireIn(int $seconds): bool
+	{
+		assert($this->lock !== null && $this->held !== null);
+		if (!method_exists($this->lock, 'refresh')) {
+			// Before a version of Laravel 12, a lock cannot change its expiry.
+			return $this->lock->release() && $this->take($this->held['name'], $seconds);
+		}
+		$this->held['until'] = $this->lock->refresh($seconds) ? time() + $seconds : 0;
+		return $this->held['until'] > 0;
 	}
 }

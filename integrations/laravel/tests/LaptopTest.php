@@ -107,7 +107,8 @@ final class LaptopTest extends DatabaseTestCase
 			} catch (RuntimeException $problem) {
 				echo $problem::class, ': ', $problem->getMessage();
 			}
-			Fenced::writes('a')->waitFor(60)->handle(new stdClass(), fn () => DB::table('counters')->increment('n'));
+			$once = fn () => Fenced::once('1', fn () => DB::table('counters')->increment('n'));
+			Fenced::writes('a')->waitFor(600)->handle(new stdClass(), fn () => [$once(), $once()]);
 			Fenced::writes('a')->handle(new stdClass(), fn () => exit(3));
 			CODE);
 		$this->until(fn () => $laptop->output() !== '');
