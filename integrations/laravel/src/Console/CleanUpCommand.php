@@ -15,7 +15,7 @@ final class CleanUpCommand extends Command
 		{--connection=* : A database connection; default: redislock.fence_connections}
 		{--days=62 : Keep the rows used in so many days}';
 
-	protected $description = 'Delete the fence rows of locks that are no longer used';
+	protected $description = 'Delete the fence rows of locks that are no longer used, and old ids of once()';
 
 	public function handle(): int
 	{
