@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
+use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Queue\Jobs\FakeJob;
 use Illuminate\Queue\Jobs\Job;
 use RedisLock\FailureException;
@@ -30,7 +31,8 @@ final class Holder
 	public static function mayBe(object $job, string $holder): bool
 	{
 		$queued = $job->job ?? null;
-		return $queued instanceof Job && !$queued instanceof FakeJob && (str_contains($holder, " {$queued->uuid()} (")
+		$isReal = $queued instanceof Job && $queued instanceof JobContract && !$queued instanceof FakeJob;
+		return $isReal && (str_contains($holder, " {$queued->uuid()} (")
 			? !str_contains($holder, ', finished: ')
 			: $queued->attempts() > 1 && ($holder === 'unknown' || str_ends_with($holder, ' more')));
 	}
