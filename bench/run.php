@@ -14,6 +14,7 @@ require __DIR__ . '/sessions.php';
 
 /** What people write => who does it, by the names of worker.php, the others first => what the tables call them. */
 const SAME_LINES = [
+	// The bar for redislock: 1.2 times Laravel's own driver on the same machine, and 1.03 times at 1 ms.
 	'Laravel: Cache::lock()->get()' => [
 		'Laravel' => "Laravel's own driver",
 		'Laravel with redislock' => 'redislock',
