@@ -44,10 +44,9 @@ final class OverlappingJobTest extends QueueTestCase
 			$this->assertHeard('begun', $step);
 			$status = $worker->wait();
 			if (in_array($step, ['exit 3', 'fatal'], true)) {
-				// Laravel's middleware has no say any more. There is a lease, and that is what ends it.
+				// Laravel's middleware has no say any more. The extension releases it, and does not await the answer.
 				$this->assertNotSame(0, $status);
-				$this->assertLocked(self::NAME);
-				$this->redis()->del($this->key(self::NAME));
+				$this->until(fn () => $this->redis()->exists($this->key(self::NAME)) === 0);
 			} else {
 				$this->assertSame(0, $status, $worker->output());
 				$this->assertFree(self::NAME);

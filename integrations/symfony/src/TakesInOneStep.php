@@ -4,7 +4,9 @@ declare(strict_types=1);
 namespace RedisLock\Symfony;
 
 use Closure;
+use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\Lock;
+use Symfony\Component\Semaphore\Key as SemaphoreKey;
 use Symfony\Component\Semaphore\Semaphore;
 
 /**
@@ -19,16 +21,20 @@ trait TakesInOneStep
 	private ?object $justTaken = null;
 
 	/** @param Closure(): void $take throws if it does not get the lock */
-	private function takeInOneStep(object $key, Closure $take): void
+	private function takeInOneStep(Key|SemaphoreKey $key, Closure $take): void
 	{
 		// Frame 1 is the store's public method.
 		$caller = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS, 3)[2]['object'] ?? null;
 		Uninterrupted::run(function () use ($key, $take, $caller): void {
+			$isHandedOver = $key->hasState(self::class);
 			$take();
 			if ($caller instanceof Lock || $caller instanceof Semaphore) {
 				$this->justTaken = $key;
 				$caller->isAcquired();
 				$this->justTaken = null;
+				if (!$isHandedOver) {
+					FatalError::watch($caller);
+				}
 			}
 		});
 	}
