@@ -4,10 +4,17 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Messenger;
 
+use Closure;
+use ReflectionFunction;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
+use Symfony\Component\Messenger\Handler\HandlerDescriptor;
+use Symfony\Component\Messenger\Handler\HandlersLocator;
+use Symfony\Component\Messenger\Handler\HandlersLocatorInterface;
+use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Middleware\StackMiddleware;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
@@ -15,7 +22,8 @@ use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Throwable;
 
 /**
- * Stands directly before handle_message, inside all transactions of the bus.
+ * Stands directly before handle_message, inside all transactions of the bus. It keeps the MessageLock from a handler
+ * whose parameter has another type.
  *
  * Messenger gives a batch handler no Acknowledger outside a worker, so the lock would take that argument's place. This
  * provides one, and flushes the batch at once, as the handler would without it.
@@ -24,20 +32,71 @@ use Throwable;
  */
 final class HandlerMiddleware implements MiddlewareInterface
 {
-	public function __construct(private readonly LockMiddleware $locks)
-	{
+	public function __construct(
+		private readonly LockMiddleware $locks,
+		private readonly HandlersLocatorInterface $handlers,
+	) {
 	}
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
 		$this->locks->beforeHandler();
-		$arguments = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments();
-		return ($arguments[0] ?? null) instanceof MessageLock && $envelope->last(AckStamp::class) === null
-			? self::handleAtOnce($envelope, $stack)
-			: $stack->next()->handle($envelope, $stack);
+		$arguments = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
+		if (!($arguments[0] ?? null) instanceof MessageLock) {
+			return $stack->next()->handle($envelope, $stack);
+		}
+		$handlers = [...$this->handlers->getHandlers($envelope)];
+		$takers = array_filter($handlers, self::takesLock(...));
+		$withoutLock = new HandlerArgumentsStamp(array_slice($arguments, 1));
+		if ($takers === []) {
+			return $stack->next()->handle($envelope->with($withoutLock), $stack);
+		}
+		$next = static function (Envelope $envelope) use ($stack, $handlers, $takers, $withoutLock): Envelope {
+			// handle_message skips the handlers that have run.
+			$envelope = $takers === $handlers ? $envelope : self::handleEach($envelope, $handlers, $withoutLock);
+			return $stack->next()->handle($envelope, $stack);
+		};
+		return $envelope->last(AckStamp::class) === null ? self::handleAtOnce($envelope, $next) : $next($envelope);
 	}
 
-	private static function handleAtOnce(Envelope $envelope, StackInterface $stack): Envelope
+	private static function takesLock(HandlerDescriptor $handler): bool
+	{
+		$parameters = (new ReflectionFunction($handler->getHandler()))->getParameters();
+		$type = ($parameters[$handler->getBatchHandler() === null ? 1 : 2] ?? null)?->getType();
+		$fits = static fn (string $name): bool => in_array($name, ['mixed', 'object'], true)
+			|| is_a(MessageLock::class, $name, true);
+		foreach (explode('|', (string) ($type ?? 'mixed')) as $alternative) {
+			$names = explode('&', trim($alternative, '?()'));
+			if (array_filter($names, $fits) === $names) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/**
+	 * Messenger gives all handlers of a message the same arguments, so each gets a handle_message of its own.
+	 *
+	 * @param array<HandlerDescriptor> $handlers
+	 */
+	private static function handleEach(Envelope $envelope, array $handlers, HandlerArgumentsStamp $without): Envelope
+	{
+		$with = $envelope->last(HandlerArgumentsStamp::class) ?? $without;
+		$problems = [];
+		foreach ($handlers as $handler) {
+			$envelope = $envelope->with(self::takesLock($handler) ? $with : $without);
+			try {
+				$envelope = (new HandleMessageMiddleware(new HandlersLocator(['*' => [$handler]])))
+					->handle($envelope, new StackMiddleware());
+			} catch (HandlerFailedException $failure) {
+				$problems += $failure->getWrappedExceptions();
+			}
+		}
+		return $problems === [] ? $envelope : throw new HandlerFailedException($envelope, $problems);
+	}
+
+	/** @param Closure(Envelope): Envelope $next */
+	private static function handleAtOnce(Envelope $envelope, Closure $next): Envelope
 	{
 		$results = $problems = [];
 		$failure = null;
@@ -49,7 +108,7 @@ final class HandlerMiddleware implements MiddlewareInterface
 			}
 		};
 		try {
-			$handled = $stack->next()->handle($envelope->with(new AckStamp($acknowledge)), $stack);
+			$handled = $next($envelope->with(new AckStamp($acknowledge)));
 		} catch (HandlerFailedException $failure) {
 			$handled = $failure->getEnvelope();
 			$problems += $failure->getWrappedExceptions();

@@ -1,0 +1,203 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests;
+
+use Closure;
+use JsonSerializable;
+use PHPUnit\Framework\TestCase;
+use Psr\Log\NullLogger;
+use RedisLock\Symfony\Messenger\LockStamp;
+use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\RedisLockSymfonyBundle;
+use RedisLock\Symfony\Tests\Support\Folder;
+use RedisLock\Symfony\Tests\Support\Redis;
+use RuntimeException;
+use stdClass;
+use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
+use Symfony\Component\Config\Loader\LoaderInterface;
+use Symfony\Component\HttpKernel\Kernel;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
+use Symfony\Component\Messenger\Handler\Acknowledger;
+use Symfony\Component\Messenger\Handler\BatchHandlerInterface;
+use Symfony\Component\Messenger\Handler\BatchHandlerTrait;
+use Symfony\Component\Messenger\Handler\HandlerDescriptor;
+use Symfony\Component\Messenger\Handler\HandlersLocatorInterface;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
+use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
+
+/** Which handlers get the MessageLock. */
+final class HandlerArgumentsTest extends TestCase
+{
+	private static Kernel $kernel;
+
+	public static function setUpBeforeClass(): void
+	{
+		Redis::shared()->command('FLUSHALL');
+		self::$kernel = new HandlerArgumentsKernel(Folder::make('arguments'));
+		self::$kernel->boot();
+	}
+
+	private static function dispatch(array $handlers, object ...$stamps): array
+	{
+		ListedHandlers::$handlers = $handlers;
+		$bus = self::$kernel->getContainer()->get('bus');
+		$results = $bus->dispatch(new stdClass(), [new LockStamp('arguments'), ...$stamps])->all(HandledStamp::class);
+		return array_map(fn ($stamp) => self::describe($stamp->getResult()), $results);
+	}
+
+	private static function describe(mixed $result): mixed
+	{
+		return $result instanceof MessageLock ? 'lock' : $result;
+	}
+
+	private static function takers(): array
+	{
+		return [
+			fn ($message, MessageLock $lock) => $lock,
+			fn ($message, ?MessageLock $lock = null) => $lock,
+			fn ($message, $lock = null) => $lock,
+			fn ($message, mixed $lock = null) => $lock,
+			fn ($message, ?object $lock = null) => $lock,
+			fn ($message, int|JsonSerializable $lock = 0) => $lock,
+			fn ($message, JsonSerializable&MessageLock $lock) => $lock,
+			fn (...$arguments) => $arguments[1],
+		];
+	}
+
+	public function testOnlyAFittingOrMissingTypeGetsTheLock(): void
+	{
+		foreach (self::takers() as $handler) {
+			$this->assertSame(['lock'], self::dispatch([$handler]));
+		}
+		$others = [
+			fn ($message, string $text = 'default') => $text,
+			fn ($message, ?Closure $closure = null) => $closure ?? 'default',
+			fn ($message, bool|array $flag = false) => $flag ?: 'default',
+			fn ($message, int ...$numbers) => $numbers ?: 'default',
+		];
+		foreach ($others as $handler) {
+			$this->assertSame(['default'], self::dispatch([$handler]));
+			$this->assertSame(['default', 'lock', 'default'], self::dispatch([$handler, self::takers()[0], $handler]));
+		}
+	}
+
+	public function testTheArgumentsOfAStamp(): void
+	{
+		$without = fn ($message, string $first, string $named = '') => "$first $named";
+		$with = fn ($message, MessageLock $lock, string $first, string $named = '') => "$lock->name $first $named";
+		$stamp = new HandlerArgumentsStamp(['a', 'named' => 'b']);
+		$this->assertSame(['a b'], self::dispatch([$without], $stamp));
+		$this->assertSame(['arguments a b', 'a b'], self::dispatch([$with, $without], $stamp));
+	}
+
+	public function testAFailingHandlerRunsOnceAndStopsNoOther(): void
+	{
+		$runs = 0;
+		$failing = function ($message, string $text = 'failed') use (&$runs) {
+			$runs++;
+			throw new RuntimeException($text);
+		};
+		try {
+			self::dispatch([$failing, self::takers()[0]]);
+			$this->fail('it has not failed');
+		} catch (HandlerFailedException $failure) {
+			$messages = array_map(fn ($problem) => $problem->getMessage(), $failure->getWrappedExceptions());
+			$this->assertSame([1, ['Closure@0' => 'failed']], [$runs, $messages]);
+			$this->assertCount(1, $failure->getEnvelope()->all(HandledStamp::class));
+		}
+	}
+
+	public function testBatchHandlers(): void
+	{
+		$batch = new class () implements BatchHandlerInterface {
+			use BatchHandlerTrait;
+
+			private mixed $argument;
+
+			public function with(object $message, ?Acknowledger $ack = null, ?MessageLock $lock = null): mixed
+			{
+				$this->argument = $lock;
+				return $this->handle($message, $ack);
+			}
+
+			public function without(object $message, ?Acknowledger $ack = null, string $text = 'default'): mixed
+			{
+				$this->argument = $text;
+				return $this->handle($message, $ack);
+			}
+
+			private function process(array $jobs): void
+			{
+				foreach ($jobs as [, $ack]) {
+					$ack->ack($this->argument);
+				}
+			}
+		};
+		[$with, $without] = [$batch->with(...), ($other = clone $batch)->without(...)];
+		$this->assertSame(['lock'], self::dispatch([$with]));
+		$this->assertSame(['default'], self::dispatch([$without]));
+		$this->assertSame(['default', 'lock'], self::dispatch([$without, $with]));
+
+		// As in a worker.
+		$results = [];
+		self::dispatch([$without], new HandlerArgumentsStamp(['a']), new AckStamp(function ($handled) use (&$results) {
+			$results[] = $handled->last(HandledStamp::class)->getResult();
+		}));
+		$this->assertSame('1', Redis::shared()->command('EXISTS', 'arguments'));
+		$other->flush(true);
+		$this->assertSame([['a'], '0'], [$results, Redis::shared()->command('EXISTS', 'arguments')]);
+	}
+}
+
+final class ListedHandlers implements HandlersLocatorInterface
+{
+	public static array $handlers;
+
+	public function getHandlers(Envelope $envelope): iterable
+	{
+		foreach (self::$handlers as $number => $handler) {
+			yield new HandlerDescriptor($handler, ['alias' => "$number"]);
+		}
+	}
+}
+
+final class HandlerArgumentsKernel extends Kernel
+{
+	public function __construct(private string $folder)
+	{
+		parent::__construct('arguments', false);
+	}
+
+	public function getProjectDir(): string
+	{
+		return $this->folder;
+	}
+
+	public function registerBundles(): iterable
+	{
+		return [new FrameworkBundle(), new RedisLockSymfonyBundle()];
+	}
+
+	public function registerContainerConfiguration(LoaderInterface $loader): void
+	{
+		$loader->load(function ($container) {
+			$container->loadFromExtension('framework', [
+				'secret' => 'test',
+				'http_method_override' => false,
+				'handle_all_throwables' => true,
+				'php_errors' => ['log' => true],
+				'semaphore' => false,
+				'messenger' => ['transports' => ['async' => 'in-memory://']],
+			]);
+			$container->loadFromExtension('redislock', ['dsn' => Redis::shared()->dsn, 'prefix' => '']);
+			$container->setAlias('bus', 'messenger.default_bus')->setPublic(true);
+			$container->register('logger', NullLogger::class);
+			$container->register('handlers', ListedHandlers::class)
+				->setDecoratedService('messenger.bus.default.messenger.handlers_locator');
+		});
+	}
+}
