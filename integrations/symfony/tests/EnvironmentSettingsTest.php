@@ -1,0 +1,64 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests;
+
+use PHPUnit\Framework\TestCase;
+use RedisLock\Symfony\RedisLockSymfonyBundle;
+use RedisLock\Symfony\Tests\DropIn\Kernel;
+use Symfony\Component\Config\Definition\Exception\InvalidConfigurationException;
+use Symfony\Component\DependencyInjection\Compiler\MergeExtensionConfigurationPass;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+
+/** Settings other than durations, from environment variables. */
+final class EnvironmentSettingsTest extends TestCase
+{
+	protected function tearDown(): void
+	{
+		unset($_ENV['TEST_SWITCH'], $_ENV['TEST_NUMBER']);
+	}
+
+	public function testWhatTheCompilerReadsIsRefusedByName(): void
+	{
+		$cases = [
+			['fence_connections', ['fence_connections' => '%env(csv:X)%']],
+			['fence_connections', ['fence_connections' => ['default', '%env(X)%']]],
+			['unfenced_tables', ['unfenced_tables' => '%env(csv:X)%']],
+			['migrate_from', ['migrate_from' => '%env(json:X)%']],
+			['messenger.enabled', ['messenger' => '%env(bool:X)%']],
+			['messenger.enabled', ['messenger' => ['enabled' => '%env(bool:X)%']]],
+			['session.enabled', ['session' => '%env(bool:X)%']],
+			['session.enabled', ['session' => ['enabled' => '%env(bool:X)%']]],
+		];
+		foreach ($cases as [$setting, $config]) {
+			$container = new ContainerBuilder();
+			$container->getParameterBag()->add(['kernel.environment' => 'test', 'kernel.build_dir' => __DIR__]);
+			$container->registerExtension((new RedisLockSymfonyBundle())->getContainerExtension());
+			$container->loadFromExtension('redislock', $config);
+			try {
+				(new MergeExtensionConfigurationPass())->process($container);
+				$message = 'accepted';
+			} catch (InvalidConfigurationException $refusal) {
+				$message = $refusal->getMessage();
+			}
+			$this->assertStringContainsString("redislock.$setting cannot come from an environment variable", $message);
+		}
+	}
+
+	public function testSwitchesAndNumbers(): void
+	{
+		$_ENV = ['TEST_SWITCH' => 'false', 'TEST_NUMBER' => '3'] + $_ENV;
+		$switch = '%env(bool:TEST_SWITCH)%';
+		$kernel = new Kernel([], [
+			'persistent' => $switch,
+			'hand_over' => $switch,
+			'confirm_release' => $switch,
+			'fence_writes' => $switch,
+			'messenger' => ['checkpoints' => $switch, 'limit' => '%env(int:TEST_NUMBER)%'],
+		]);
+		$this->assertTrue(($lock = $kernel->get('lock.factory')->createLock(uniqid()))->acquire());
+		$this->expectExceptionMessage('cannot be serialized');
+		serialize($lock->key());
+	}
+}
