@@ -135,7 +135,8 @@ final class JobWithoutUniqueLockTest extends QueueTestCase
 			$this->app->forgetInstance('cache.store');
 			dispatch($job = self::job(null, self::missingModel()));
 			$this->assertSame(1, $this->redis()->exists($this->key(self::uniqueName($job))));
-			config(['cache.default' => 'redislock']);
+			config(["cache.stores.$store.driver" => 'redislock']);
+			Cache::forgetDriver($store);
 			$this->work();
 			$this->assertFree(self::uniqueName($job));
 		}
