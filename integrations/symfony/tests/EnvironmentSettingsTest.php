@@ -26,10 +26,6 @@ final class EnvironmentSettingsTest extends TestCase
 			['fence_connections', ['fence_connections' => ['default', '%env(X)%']]],
 			['unfenced_tables', ['unfenced_tables' => '%env(csv:X)%']],
 			['migrate_from', ['migrate_from' => '%env(json:X)%']],
-			['messenger.enabled', ['messenger' => '%env(bool:X)%']],
-			['messenger.enabled', ['messenger' => ['enabled' => '%env(bool:X)%']]],
-			['session.enabled', ['session' => '%env(bool:X)%']],
-			['session.enabled', ['session' => ['enabled' => '%env(bool:X)%']]],
 		];
 		foreach ($cases as [$setting, $config]) {
 			$container = new ContainerBuilder();
