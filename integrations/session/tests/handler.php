@@ -69,7 +69,7 @@ check_burst($site, 'below maxWaiters', options(maxWaiters: 30));
 $held = $client->lock(session_lock($id = $files->visit()), 100.0);
 $held->acquire(30.0);
 $waiter = $files->send($id, 'add');
-wait_for_waiter($client, $id);
+wait_for_waiter($locks, $id);
 check(flock(fopen("$files->folder/sess_$id", 'r'), LOCK_EX | LOCK_NB), "a waiter holds no lock of the inner handler");
 $held->release();
 same('2', $files->reply($waiter)->body, 'and opens that handler again');
@@ -100,7 +100,7 @@ same('1 closed', $site->get(null, 'add,destructor')->body, 'the session is saved
 foreach (['login' => '1', 'logout' => '1', 'clear' => '0'] as $step => $seen) {
 	[$finish] = $site->pause($id = $site->visit(), "pause,$step");
 	$waiter = $site->send($id, 'add');
-	wait_for_waiter($client, $id);
+	wait_for_waiter($locks, $id);
 	$first = $finish();
 	$reply = $site->reply($waiter);
 	same([(string) ($seen + 1), null], [$reply->body, $reply->cookie], "behind a $step: the data, and no cookie");
@@ -108,7 +108,7 @@ foreach (['login' => '1', 'logout' => '1', 'clear' => '0'] as $step => $seen) {
 }
 [$finish] = $site->pause($id = $site->visit(), 'add,pause');
 $reader = $site->send($id, '', ['peek' => 1]);
-wait_for_waiter($client, $id);
+wait_for_waiter($locks, $id);
 same('2', $site->get($site->visit(), 'add')->body, 'another user does not wait');
 $finish();
 same('2', $site->reply($reader)->body, 'read_and_close waits for the writer');
@@ -161,7 +161,7 @@ foreach (['logout', 'login'] as $step) {
 	$client->forceRelease(session_lock($id));
 	[$finishLater] = $site->pause($id, 'add,pause');
 	$go();
-	wait_for_waiter($client, $id);
+	wait_for_waiter($locks, $id);
 	$finishLater();
 	contains('LostException: The session was destroyed', $finish()->body, "a $step without the lock says so");
 	same('0', $site->get($id, '')->body, 'and counts, although another request had the session open');
@@ -199,7 +199,7 @@ $id = $site->visit();
 $redis->must('FLUSHALL');
 [$finish] = $site->pause($id, 'pause,login', ['defaults' => 1]);
 $waiter = $site->send($id, 'add', ['defaults' => 1]);
-wait_for_waiter($client, $id);
+wait_for_waiter($locks, $id);
 $id = $finish()->cookie;
 $site->reply($waiter);
 $keys = $redis->must('KEYS', '*');

@@ -18,9 +18,10 @@ contains('SessionBusyException', $site->get($id, 'add', ['options' => '{"wait": 
 $client->forceRelease(session_lock($id));
 contains('LostException', $finish()->body, 'a lost lock is noticed');
 
-[$finish] = $site->pause($id, 'pause,login');
+// Another session: the flag of the wait that ran out stays for 2.5 s, and would pass for the next waiter's.
+[$finish] = $site->pause($id = $site->visit(), 'pause,login');
 $waiter = $site->send($id, 'add');
-wait_for_waiter($client, $id);
+wait_for_waiter($server, $id);
 $finish();
 $reply = $site->reply($waiter);
 same(['2', null, '0'], [$reply->body, $reply->cookie, $site->get($id, '')->body], 'a request waits behind a login');

@@ -115,9 +115,12 @@ function session_lock(string $id): string
 	return 'session:' . hash('sha256', $id);
 }
 
-function wait_for_waiter(RedisLock\Client $client, string $id): void
+/** The flag alone is not enough: it stays for 2.5 s after an earlier waiter has left. */
+function wait_for_waiter(RedisServer $locks, string $id): void
 {
-	wait_until(fn () => $client->inspect(session_lock($id))['waiters'], 'a request waits', 60.0);
+	[$client, $redis] = [new RedisLock\Client($locks->dsn(), timeout: 30.0), $locks->connect()];
+	$waits = fn () => $client->inspect(session_lock($id))['waiters'] && $redis->info('clients')['blocked_clients'] > 0;
+	wait_until($waits, 'a request waits', 60.0);
 }
 
 function contains(string $expected, string $text, string $what): void
