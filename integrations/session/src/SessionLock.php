@@ -9,6 +9,7 @@ use RedisLock\ConnectionException;
 use RedisLock\FailureException;
 use RedisLock\LockProvider;
 use RedisLock\Mutex;
+use RedisLock\RedisLockException;
 use SensitiveParameter;
 use ValueError;
 
@@ -20,6 +21,8 @@ use ValueError;
 final class SessionLock
 {
 	private const MAX_WAITERS = 1000;
+
+	private const QUORUM_MAX_TTL = 120.0;
 
 	private const RETRY_PAUSE_US = 50_000;
 
@@ -42,6 +45,11 @@ final class SessionLock
 		self::checkRange('wait', $wait, 0, RedisLock::MAX_WAIT);
 		self::checkRange('renewFor', $renewFor, $ttl, RedisLock::MAX_TTL);
 		self::checkRange('maxWaiters', $maxWaiters ?? 0, 0, self::MAX_WAITERS);
+		try {
+			$client->lock('session', $ttl, renewFor: $renewFor);
+		} catch (ValueError $error) {
+			throw new ValueError("A session lock cannot have a ttl of $ttl s here: {$error->getMessage()}", 0, $error);
+		}
 		if ($maxWaiters > 0) {
 			// A quorum has no semaphores. That must not first show when two requests meet.
 			try {
@@ -52,13 +60,22 @@ final class SessionLock
 		}
 	}
 
+	public function __destruct()
+	{
+		// PHP may save an open session after the destructors.
+		if (session_status() !== PHP_SESSION_ACTIVE) {
+			$this->release();
+		}
+	}
+
 	/** @throws SessionBusyException|FailureException */
 	public function acquire(#[SensitiveParameter] string $id): void
 	{
 		$this->release();
 		$this->isBypassed = false;
 		$name = self::name($id);
-		$lock = $this->client->lock($name, $this->ttl, renewFor: $this->renewFor);
+		// At the end of a request, the polyfill's automatic release would come before the save.
+		$lock = $this->client->lock($name, $this->ttl, extension_loaded('redislock'), $this->renewFor);
 		try {
 			// A try without a wait needs no permit, and reports an outage at once instead of retrying.
 			$triesFirst = $this->maxWaiters !== null || $this->failOpen;
@@ -67,6 +84,8 @@ final class SessionLock
 			}
 			$this->lock = $lock;
 		} catch (FailureException $failure) {
+			// Redis may have granted it.
+			self::releaseOnPolyfill($lock);
 			$this->tolerate($failure);
 		}
 	}
@@ -106,7 +125,7 @@ final class SessionLock
 			if ($wasLost) {
 				$this->acquire($id);
 			}
-		} catch (FailureException | SessionBusyException) {
+		} catch (RedisLockException) {
 			// The logout happens anyway.
 		}
 		return $wasLost;
@@ -114,8 +133,9 @@ final class SessionLock
 
 	public function release(): void
 	{
-		// The destructor releases without waiting for the reply, and never throws.
-		$this->lock = null;
+		// The extension releases with the object, without waiting for the reply, and never throws.
+		[$lock, $this->lock] = [$this->lock, null];
+		self::releaseOnPolyfill($lock);
 	}
 
 	/** Tells the requests that are waiting now that the session was destroyed, and not just emptied. */
@@ -124,9 +144,15 @@ final class SessionLock
 		if ($this->lock === null) {
 			return;
 		}
+		$name = self::name($id) . ':destroyed';
 		try {
-			$this->client->lock(self::name($id) . ':destroyed', $this->longestWait(), autoRelease: false)->acquire();
-		} catch (FailureException) {
+			$mark = $this->client->lock($name, $this->longestWait(), autoRelease: false);
+		} catch (ValueError) {
+			$mark = $this->client->lock($name, self::QUORUM_MAX_TTL, autoRelease: false);
+		}
+		try {
+			$mark->acquire();
+		} catch (RedisLockException) {
 			// The logout has happened. Without the mark, the waiters see an empty session.
 		}
 	}
@@ -135,7 +161,7 @@ final class SessionLock
 	public function wasDestroyed(#[SensitiveParameter] string $id): bool
 	{
 		try {
-			return $this->client->inspect(self::name($id) . ':destroyed')['held'];
+			return !$this->isBypassed && $this->client->inspect(self::name($id) . ':destroyed')['held'];
 		} catch (FailureException $failure) {
 			$this->tolerate($failure);
 			return false;
@@ -201,6 +227,17 @@ final class SessionLock
 		$this->isBypassed = true;
 		// Not a warning: an error handler could turn that into the exception that the user has opted out of.
 		error_log("redislock/session: the request goes on without a session lock: {$failure->getMessage()}");
+	}
+
+	private static function releaseOnPolyfill(?Mutex $lock): void
+	{
+		try {
+			if (!extension_loaded('redislock')) {
+				$lock?->release();
+			}
+		} catch (RedisLockException) {
+			// The lease ends the lock.
+		}
 	}
 
 	private static function checkRange(string $option, float $value, float $least, float $most): void

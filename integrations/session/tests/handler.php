@@ -89,11 +89,26 @@ wait_until(fn () => !$client->inspect(session_lock($id))['held'], 'its exception
 contains('the disk is full', $finish()->body, 'and reaches the page');
 $site->errors();
 
-// What the manual warns of.
-$empty = $site->get(null, '')->cookie;
-check($site->get($empty, '')->cookie !== null, "with PHP's SessionHandler, strict mode replaces an empty session");
+// Empty sessions in strict mode.
+foreach (['phpredis' => $site, 'files' => $files] as $name => $each) {
+	same(null, $each->get($empty = $each->get(null, '')->cookie, '')->cookie, "$name: an empty session keeps its id");
+	[$finish] = $each->pause($empty, 'pause,login');
+	$waiter = $each->send($empty, 'add');
+	if ($name === 'files') {
+		$inode = fileinode("$each->folder/sess_$empty");
+		$waits = fn () => preg_match("/-> FLOCK .*:$inode /", file_get_contents('/proc/locks')) === 1;
+		wait_until($waits, 'a request waits for the file', 60.0);
+	} else {
+		wait_for_waiter($locks, $empty);
+	}
+	$finish();
+	same(null, $each->reply($waiter)->cookie, "$name: a request behind its login sends no cookie");
+	check($each->get($empty, '')->cookie !== null, "$name: and the old id stays dead");
+}
 $serialize = ['ini' => ['session.serialize_handler' => 'php_serialize']];
-same(null, $site->get($site->get(null, '', $serialize)->cookie, '', $serialize)->cookie, 'but not with php_serialize');
+same(null, $site->get($site->get(null, '', $serialize)->cookie, '', $serialize)->cookie, 'also with php_serialize');
+
+// What the manual warns of.
 same('1 closed', $site->get(null, 'add,destructor')->body, 'the session is saved before destructors run');
 
 // A request that waits behind another.

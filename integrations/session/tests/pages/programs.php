@@ -1,0 +1,94 @@
+<?php
+/* Session programs that know nothing of redislock. The query names one, and the page prints what it found. */
+declare(strict_types=1);
+
+function count_up(string $key = 'n'): void
+{
+	$_SESSION[$key] = ($_SESSION[$key] ?? 0) + 1;
+}
+
+/** A store of the application's own, which prints each call that refreshes a session. */
+final class OwnStore implements SessionHandlerInterface
+{
+	public function open($path, $name): bool
+	{
+		return true;
+	}
+
+	public function close(): bool
+	{
+		return true;
+	}
+
+	public function read($id): string
+	{
+		return (string) @file_get_contents(getenv('SITE') . "/own_$id");
+	}
+
+	public function write($id, $data): bool
+	{
+		echo ' written';
+		return file_put_contents(getenv('SITE') . "/own_$id", $data) !== false;
+	}
+
+	public function destroy($id): bool
+	{
+		return @unlink(getenv('SITE') . "/own_$id") || true;
+	}
+
+	public function gc($age): int
+	{
+		return 0;
+	}
+}
+
+$store = new OwnStore();
+$callbacks = array_map(fn ($name) => $store->$name(...), ['open', 'close', 'read', 'write', 'destroy', 'gc']);
+$steps = [
+	// Deprecated since PHP 8.4.
+	'six-callbacks' => fn () => @session_set_save_handler(...$callbacks),
+	'seven-callbacks' => fn () => @session_set_save_handler(...$callbacks, ...[fn () => bin2hex(random_bytes(16))]),
+	'object' => fn () => @session_set_save_handler($store),
+	'subclass' => fn () => @session_set_save_handler(new class extends SessionHandler {
+	}),
+	'files' => fn () => [ini_set('session.save_handler', 'files'), session_save_path(getenv('SITE'))],
+	'lax' => fn () => ini_set('session.use_strict_mode', '0'),
+	'eager' => fn () => ini_set('session.lazy_write', '0'),
+	'binary' => fn () => ini_set('session.serialize_handler', 'php_binary'),
+	'start' => fn () => print(json_encode([session_start(), $_SESSION])),
+	'peek' => fn () => print(json_encode([session_start(['read_and_close' => true]), $_SESSION])),
+	'add' => fn () => count_up(),
+	'clear' => session_unset(...),
+	'close' => session_write_close(...),
+	'abort' => session_abort(...),
+	'reset' => session_reset(...),
+	'login' => fn () => print(json_encode(session_regenerate_id(true))),
+	'rotate' => fn () => print(json_encode(session_regenerate_id())),
+	'logout' => session_destroy(...),
+	'create-id' => fn () => print(gettype(session_create_id())),
+	'exit' => fn () => exit(),
+	'fatal' => fn () => str_repeat('x', 1 << 40),
+	'throw' => fn () => throw new DomainException('uncaught'),
+	'finish' => fastcgi_finish_request(...),
+	'destructor' => fn () => $GLOBALS['late'] = new class {
+		public function __destruct()
+		{
+			count_up('destructor');
+		}
+	},
+	'output' => fn () => ob_start(function (string $text): string {
+		count_up('output');
+		return $text;
+	}),
+	'shutdown' => fn () => register_shutdown_function(register_shutdown_function(...), count_up(...), 'shutdown'),
+	'late-start' => fn () => register_shutdown_function(fn () => [$GLOBALS['steps']['start'](), count_up()]),
+	'pause' => function (): void {
+		file_put_contents($_GET['gate'], (string) getmypid());
+		for ($end = time() + 120; file_exists($_GET['gate']) && time() < $end; clearstatcache()) {
+			usleep(10_000);
+		}
+	},
+];
+foreach (explode(',', $_GET['steps']) as $step) {
+	$steps[$step]();
+}
