@@ -64,6 +64,12 @@ final class Watchdog
 		fclose($this->socket);
 	}
 
+	/** @param array<int, array<string, int|bool>> $members they stay in the job even if they lose their parents */
+	public function keep(array $members): void
+	{
+		@fwrite($this->socket, json_encode($members) . "\n");
+	}
+
 	public function dismiss(): void
 	{
 		@fwrite($this->socket, "done\n");
@@ -84,7 +90,34 @@ final class Watchdog
 		$command = (int) fgets($this->socket);
 		if ($command > 0) {
 			$job->follow($command);
-			fgets($this->socket) === "done\n" || $job->kill();
+			while (($line = $this->nextLine($job)) !== null) {
+				if ($line === "done\n") {
+					return;
+				}
+				$job->keepMembers(json_decode($line, true));
+			}
+			$job->keepOrphans();
+			$job->kill();
 		}
+	}
+
+	/** @return string|null null: `run` has ended */
+	private function nextLine(Job $job): ?string
+	{
+		$line = '';
+		while (!str_ends_with($line, "\n")) {
+			if ($job->needsWatching()) {
+				stream_set_timeout($this->socket, 0, (int) (Job::WATCH_EVERY * 1e6));
+			}
+			$part = fgets($this->socket);
+			if ($part === false && !stream_get_meta_data($this->socket)['timed_out']) {
+				return null;
+			}
+			if ($part === false) {
+				$job->watch();
+			}
+			$line .= $part;
+		}
+		return $line;
 	}
 }

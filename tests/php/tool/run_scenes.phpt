@@ -8,7 +8,7 @@ require __DIR__ . '/skipif.inc';
 require __DIR__ . '/../include/skipif_slow.inc';
 --FILE--
 <?php
-require __DIR__ . '/scene.inc';
+require __DIR__ . '/scenes.inc';
 
 const SHAPES = [
 	'plain' => 'sh worker',
@@ -17,84 +17,16 @@ const SHAPES = [
 	'background child' => 'sh -c "sh worker &"',
 	// timeout(1) starts a process group.
 	'child in another group' => 'sh -c "timeout 600 sh worker &"',
+	// As su(1) does.
+	'child in another session' => 'sh -c "setsid --wait sh worker; true"',
 ];
-// What becomes of the worker under redislock. Under flock it also stays locked or ends.
-const EVENTS = [
-	'normal end' => 'locked',
-	'TERM' => 'locked',
-	'group TERM' => 'locked',
-	'KILL' => 'ended',
-	'group KILL' => 'ended',
-	'lost' => 'ended',
-];
-
-function flock_is_free(Scene $scene): bool
-{
-	return flock(fopen("$scene->folder/file", 'ce'), LOCK_EX | LOCK_NB);
-}
-
-/** @return array<string, Scene> by event */
-function play(string $line, bool $isOurs, bool $returns): array
-{
-	$scenes = array_map(fn () => new Scene($line), EVENTS);
-	foreach ($scenes as $event => $scene) {
-		$scene->worker();
-		$holder = $scene->pid;
-		if ($returns) {
-			same(0, $scene->status(), "$line: the caller goes on when the command ends");
-			$holder = $isOurs ? client()->inspect($scene->name, details: true)['details']['pid'] ?? null : null;
-		}
-		match ($event) {
-			'normal end' => null,
-			'TERM', 'KILL' => $holder === null || signal_process($holder, constant("SIG$event")),
-			'group TERM', 'group KILL' => signal_process(-$scene->pid, constant('SIG' . substr($event, 6))),
-			'lost' => client()->forceRelease($scene->name),
-		};
-	}
-	return $scenes;
-}
 
 foreach (SHAPES as $shape => $command) {
-	$returns = str_contains($command, '&');
-	foreach (play("flock -n file $command", false, $returns) as $event => $scene) {
-		str_contains($event, 'KILL') || str_contains($event, 'TERM') ? $scene->status() : null;
-		check(!flock_is_free($scene) || wait_until(fn () => !$scene->works(), 'it dies'), "flock, $shape, $event");
-	}
-	$tables = [];
-	foreach (['', '--foreground'] as $mode) {
-		$tables[$mode] = play(Scene::run("--ttl 4 --kill-after 0.1 $mode") . " $command", true, $returns);
-	}
-	foreach ($tables as $mode => $scenes) {
-		$scenes['TERM']->awaitSignal();
-		$scenes['group TERM']->awaitSignal();
-		wait_until(fn () => !$scenes['lost']->works(), "$shape $mode: a lost lock ends the worker");
-	}
-	// All at once, because each waits for a renewal.
-	$left = [];
-	wait_until(function () use ($tables, &$left, &$outcomes) {
-		foreach ($tables as $mode => $scenes) {
-			foreach ($scenes as $event => $scene) {
-				$before = $left[$mode][$event] ?? PHP_INT_MAX;
-				$now = $left[$mode][$event] = redis()->must('PTTL', lock_key($scene->name));
-				$outcomes[$mode][$event] ??= match (true) {
-					!$scene->works() => 'ended',
-					$now < 0 => 'overlap',
-					default => $now > $before ? 'locked' : null,
-				};
-			}
-		}
-		return !in_array(null, [...array_values($outcomes['']), ...array_values($outcomes['--foreground'])], true);
-	}, "$shape: every scene has an outcome", every: 0.05);
-	foreach ($tables as $mode => $scenes) {
-		same(EVENTS, $outcomes[$mode], "$shape $mode");
-		same($returns ? 0 : 79, $scenes['lost']->status(), "$shape $mode: the status after a loss");
-		foreach (array_keys(EVENTS, 'locked') as $event) {
-			$scenes[$event]->finish();
-			wait_until_free($scenes[$event]->name);
-		}
-	}
-	$outcomes = null;
+	compare_with_flock($shape, $command);
+}
+foreach (['shell', 'pipeline', 'child in another session'] as $shape) {
+	compare_ctrl_c($shape, SHAPES[$shape]);
 }
 done();
 --EXPECT--
-86 checks passed
+111 checks passed
