@@ -1,0 +1,82 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger;
+
+use Closure;
+use Psr\Log\LoggerInterface;
+use RedisLock\MutexFactory;
+use RedisLock\Symfony\LockName;
+use Symfony\Component\Lock\LockFactory;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+
+/**
+ * Decides about a message that did not get its lock: it is dropped, fails, or returns to its queue.
+ *
+ * @internal
+ */
+final class Contention
+{
+	/**
+	 * @param Closure(): MutexFactory $client
+	 * @param (Closure(): LockFactory)|null $deduplication the factory of Symfony's deduplicate_middleware
+	 */
+	public function __construct(
+		private readonly Closure $client,
+		private readonly Requeue $requeue,
+		private readonly ?Closure $deduplication,
+		private readonly ?LoggerInterface $logger,
+	) {
+	}
+
+	public function resolve(Dispatch $dispatch, Requirement $required, Envelope $envelope): Envelope
+	{
+		$holder = $this->logger === null && !$required->dropIfHeld
+			? 'unknown'
+			: Holder::find(($this->client)(), LockName::fit($required->name));
+		$context = ['class' => $envelope->getMessage()::class, 'lock' => $required->name, 'holder' => $holder];
+		// A sync:// transport would handle it again at once, deeper and deeper.
+		$canRequeue = $envelope->last(ReceivedStamp::class) !== null
+			&& $envelope->last(ConsumedByWorkerStamp::class) !== null;
+		if ($required->dropIfHeld && !($canRequeue && Holder::mayBe($envelope, $holder))) {
+			$this->logger?->info(
+				'Message {class}: lock "{lock}" is held by somebody else, dropped. Holder: {holder}.',
+				$context,
+			);
+			return Holder::unmark($envelope);
+		}
+		if (!$canRequeue) {
+			$this->logger?->info(
+				'Message {class}: lock "{lock}" is held, and the message cannot be requeued. Holder: {holder}.',
+				$context,
+			);
+			throw new LockHeldElsewhereException(
+				$required->name,
+				'a message that is handled at once cannot come back later',
+				$dispatch->isRunningUnder($required->name)
+					? 'the handler that has dispatched this message'
+					: 'somebody else',
+			);
+		}
+		[$delay, $count] = $this->requeue->send($envelope, $required->name);
+		$this->logger?->info(
+			'Message {class}: lock "{lock}" is held by somebody else, sent back for {delay_ms} ms (no. {count}). '
+				. 'Holder: {holder}.',
+			$context + ['delay_ms' => $delay, 'count' => $count],
+		);
+		return $envelope->with(new RequeuedStamp($required->name, $delay));
+	}
+
+	/** A synchronous message has not run. Its deduplication lock would make Symfony drop the sender's next attempt. */
+	public function allowDuplicates(Envelope $envelope): void
+	{
+		$stamp = $envelope->last(DeduplicateStamp::class);
+		if ($stamp !== null && $this->deduplication !== null && !$envelope->last(ConsumedByWorkerStamp::class)) {
+			($this->deduplication)()->createLockFromKey($stamp->getKey())->release();
+		}
+	}
+}

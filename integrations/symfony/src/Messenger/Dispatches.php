@@ -1,0 +1,188 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger;
+
+use Closure;
+use Fiber;
+use RedisLock\LostException;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Uninterrupted;
+use RedisLock\Symfony\Writes\EarlyReads;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
+use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
+use Throwable;
+
+/**
+ * The stack of dispatches in each fiber. It decides when a lock is released: the middleware commits, then a fenced
+ * batch is acknowledged, and then the locks of finished handlers are released.
+ *
+ * @internal
+ */
+final class Dispatches
+{
+	/** @var array<int, Dispatch> by fiber */
+	private array $innermost = [];
+
+	public function __construct(
+		private readonly Releaser $releaser,
+		private readonly Checkpoints $checkpoints,
+		private readonly Connections $connections,
+	) {
+	}
+
+	public function current(): ?Dispatch
+	{
+		return $this->innermost[self::fiber()] ?? null;
+	}
+
+	/** @param Closure(Dispatch): Envelope $work runs in a new Dispatch */
+	public function run(Envelope $envelope, ?EarlyReads $earlyReads, Closure $work): Envelope
+	{
+		$fiber = self::fiber();
+		$outer = $this->current();
+		// A worker may run inside a handler. Its messages do not belong to that handler's work.
+		$dispatch = new Dispatch($envelope->last(ConsumedByWorkerStamp::class) === null ? $outer : null, $earlyReads);
+		$handled = $problem = null;
+		try {
+			$this->innermost[$fiber] = $dispatch;
+			return $handled = $dispatch->run(static fn (): Envelope => $work($dispatch));
+		} catch (Throwable $problem) {
+			throw $problem;
+		} finally {
+			try {
+				$this->end($dispatch, $handled, $problem);
+			} finally {
+				$this->innermost = array_filter([$fiber => $outer] + $this->innermost);
+			}
+		}
+	}
+
+	public function beforeHandler(): void
+	{
+		$dispatch = $this->current();
+		if ($dispatch !== null) {
+			$dispatch->inTransaction = $this->isInTransaction();
+		}
+	}
+
+	/** The lock of a message in a batch is held until its handler acknowledges it. */
+	public function finishOnAck(HeldLock $held, AckStamp $stamp): AckStamp
+	{
+		return new AckStamp(function (Envelope $envelope, ?Throwable $problem = null) use ($stamp, $held): void {
+			// A batch runs under the checkpoints of the message that filled it, too.
+			foreach ([$held->lock, ...$this->checkpoints->locks()] as $one) {
+				if ($problem === null && $one->timesStopped() > 0) {
+					$problem = new LostException("The lock \"$one->name\" was lost while the batch ran.");
+					$envelope = $envelope->withoutAll(HandledStamp::class);
+				}
+			}
+			Uninterrupted::run(fn () => $this->finish($held, $problem));
+			$stamp->ack($envelope, $problem);
+		});
+	}
+
+	/** @param Requirement|null $required what the message needs after the middleware */
+	public function reviseEarlyLock(Envelope $envelope, ?Requirement $required): void
+	{
+		$dispatch = $this->current();
+		if ($dispatch?->early?->suits($envelope->getMessage(), $required) === false) {
+			$this->giveUpEarlyLock($dispatch, $dispatch->early, $required);
+		}
+	}
+
+	/** @param Requirement|null $next what the message needs instead */
+	public function giveUpEarlyLock(Dispatch $dispatch, EarlyLock $early, ?Requirement $next): void
+	{
+		$held = $dispatch->held;
+		$claim = $dispatch->claim;
+		$isBorrowed = $dispatch->isBorrowed;
+		$isTakenOver = $next?->name === $early->required->name;
+		$dispatch->scope?->close();
+		$dispatch->early = $dispatch->held = $dispatch->scope = null;
+		$dispatch->isBorrowed = false;
+		// A later claim, our own or a worker's, would get the middleware's commit refused.
+		$dispatch->claim = $isTakenOver && $next->fencesWrites() ? $claim : null;
+		$awaitsCommit = $early->isInherited || ($claim !== null && $this->isInTransaction());
+		$dispatch->isLockedFirst = $isTakenOver && $held?->mutex->isHeld()
+			&& ($claim !== null || !$next->fencesWrites());
+		if ($held === null || $isBorrowed) {
+			return;
+		}
+		$this->checkpoints->remove($held->lock);
+		if ($isTakenOver || $awaitsCommit) {
+			$dispatch->finished[spl_object_id($held)] = $held;
+		} else {
+			Uninterrupted::run(fn () => $this->releaser->release($held));
+		}
+	}
+
+	/** Releases the locks of finished handlers, or leaves that to an enclosing message whose transaction is open. */
+	private function end(Dispatch $dispatch, ?Envelope $handled, ?Throwable $problem): void
+	{
+		$dispatch->scope?->close();
+		foreach ($dispatch->acknowledgements as $acknowledge) {
+			$acknowledge($problem);
+		}
+		if ($problem !== null) {
+			foreach ($dispatch->finished as $held) {
+				// Its work is rolled back.
+				$held->minHold = 0.0;
+			}
+		}
+		if ($dispatch->held !== null && !$dispatch->isBorrowed) {
+			$this->checkpoints->remove($dispatch->held->lock);
+			// HandlerGuard does not see a flush that is stopped in the middleware around it.
+			$isStopped = $dispatch->held->lock->timesStopped() > 0 || $dispatch->claim?->refusal !== null;
+			if ($problem !== null && $isStopped) {
+				$this->connections->markStale();
+			}
+			// A batch handler has only put it aside. The lock is held until it acknowledges the message.
+			if ($handled?->last(NoAutoAckStamp::class) === null) {
+				$this->finish($dispatch->held, $problem);
+			}
+			if ($dispatch->early !== null && $problem === null) {
+				// A middleware has ended the dispatch before the handler.
+				$dispatch->held->minHold = $dispatch->held->minHoldOfBorrowers;
+			}
+		}
+		$finished = $dispatch->finished;
+		$dispatch->finished = [];
+		$parent = $dispatch->parent;
+		if ($finished !== [] && $parent !== null && $parent->inTransaction !== false && $this->isInTransaction()) {
+			$parent->finished += $finished;
+			return;
+		}
+		foreach ($finished as $held) {
+			$this->releaser->release($held);
+		}
+	}
+
+	private function finish(HeldLock $held, ?Throwable $problem): void
+	{
+		if (!$held->finish($problem !== null)) {
+			return;
+		}
+		$dispatch = $this->current();
+		if ($dispatch === null) {
+			$this->releaser->release($held);
+		} else {
+			$dispatch->finished[spl_object_id($held)] = $held;
+		}
+	}
+
+	private function isInTransaction(): bool
+	{
+		return array_sum($this->connections->transactionLevels()) > 0;
+	}
+
+	private static function fiber(): int
+	{
+		$fiber = Fiber::getCurrent();
+		return $fiber === null ? 0 : spl_object_id($fiber);
+	}
+}

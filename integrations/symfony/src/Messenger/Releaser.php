@@ -1,0 +1,63 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger;
+
+use Psr\Log\LoggerInterface;
+use Throwable;
+
+/**
+ * Releases the lock of a message, or keeps it for the retry, and logs the outcome.
+ *
+ * @internal
+ */
+final class Releaser
+{
+	public function __construct(
+		private readonly Acquirer $acquirer,
+		private readonly KeptLocks $keptLocks,
+		private readonly bool $confirmRelease,
+		private readonly ?LoggerInterface $logger,
+	) {
+	}
+
+	/** Call it when the handler's work is committed or rolled back. Only the first call counts. */
+	public function release(HeldLock $held): void
+	{
+		if ($held->isEnded) {
+			return;
+		}
+		$held->isEnded = true;
+		$message = $held->keepFor;
+		// KeptLocks is a WeakMap, whose values must not refer to their keys.
+		$held->keepFor = null;
+		if ($held->hasFailed && $message !== null) {
+			$this->keptLocks->keep($message, $held, $held->lock->name);
+			return;
+		}
+		$context = $held->logContext + ['hold_ms' => round($held->age() / 1e6, 1)];
+		try {
+			$released = $held->release($this->confirmRelease);
+		} catch (Throwable $failure) {
+			// The handler's fate is decided. The lease ends the lock, unless this process needs it before.
+			$this->acquirer->releaseLater($held);
+			$this->logger?->warning(
+				'Message {class}: lock "{lock}" could not be released: {problem}',
+				$context + ['problem' => $failure->getMessage(), 'exception' => $failure],
+			);
+			return;
+		}
+		if ($released) {
+			$this->logger?->info(
+				'Message {class}: lock "{lock}" waited {wait_ms} ms, held {hold_ms} ms, fence {fence}.',
+				$context,
+			);
+		} else {
+			$this->logger?->warning(
+				'Message {class}: lock "{lock}" was lost before the handler was done, after {hold_ms} ms.',
+				$context,
+			);
+		}
+	}
+}
