@@ -31,9 +31,9 @@ static void release_quietly(php_redislock_lock *lock)
 	stop_holding(lock);
 }
 
-static void throw_lost(const php_redislock_lock *lock, const char *why, zval *result)
+static void throw_lost(const php_redislock_lock *lock, const char *why, bool expired, zval *result)
 {
-	php_redislock_throw_lost_lock(&lock->core, lock->client, why, result);
+	php_redislock_throw_lost_lock(&lock->core, lock->client, why, expired, result);
 }
 
 /* Why the lock is not ours now that the callback has returned. NULL: it is, as far as we know without asking Redis. */
@@ -68,11 +68,13 @@ static void release_after(php_redislock_lock *lock, int64_t hold_ms, zval *resul
 	valid_until = lock->core.valid_until;
 	loss = explain_loss(lock);
 	if (loss != NULL) {
+		const bool expired = rl_lock_has_expired(&lock->core, client);
+
 		if (lock->core.process == rl_runtime_process(client->runtime)) {
 			release_quietly(lock);
 		}
 		if (EG(exception) == NULL) {
-			throw_lost(lock, loss, result);
+			throw_lost(lock, loss, expired, result);
 		}
 		return;
 	}
@@ -83,10 +85,10 @@ static void release_after(php_redislock_lock *lock, int64_t hold_ms, zval *resul
 		return;
 	}
 	if (status == RL_NO) {
-		throw_lost(lock, "we no longer owned it when the callback returned", result);
+		throw_lost(lock, "we no longer owned it when the callback returned", false, result);
 	} else if (rl_runtime_now(client->runtime) >= valid_until) {
 		/* Otherwise the work was done under the lease, although Redis cannot be asked. */
-		throw_lost(lock, "its lease expired before Redis answered the release", result);
+		throw_lost(lock, "its lease expired before Redis answered the release", true, result);
 	}
 }
 
@@ -174,8 +176,10 @@ PHP_METHOD(RedisLock, guard)
 	if (!rl_lock_is_held(&lock->core, lock->client)) {
 		if (lock->core.token != NULL && rl_lock_owes_release(&lock->core, lock->client)) {
 			/* Not a mistake of the caller: this process may have stood still since it acquired the lock. */
-			throw_lost(lock, rl_lock_valid_until(&lock->core) == 0 ? "we no longer owned it when guard() was called"
-				: "its lease had expired before guard() was called", return_value);
+			const bool expired = rl_lock_has_expired(&lock->core, lock->client);
+
+			throw_lost(lock, expired ? "its lease had expired before guard() was called"
+				: "we no longer owned it when guard() was called", expired, return_value);
 		} else {
 			zend_throw_error(redislock_ce_error, "RedisLock::guard(): this object does not hold the lock");
 		}
@@ -187,7 +191,7 @@ PHP_METHOD(RedisLock, guard)
 		const char *loss = explain_loss(lock);
 
 		if (loss != NULL) {
-			throw_lost(lock, loss, return_value);
+			throw_lost(lock, loss, rl_lock_has_expired(&lock->core, lock->client), return_value);
 		}
 	}
 }

@@ -37,10 +37,20 @@ static zend_class_entry *class_of(rl_status status)
 	return NULL;
 }
 
-static void set_code(zend_object *exception, const rl_error *error)
+static void set_expired(zend_object *exception, bool expired)
 {
-	zend_update_property_string(redislock_ce_server_exception, exception, "redisCode", sizeof("redisCode") - 1,
-		error->code);
+	zend_update_property_bool(redislock_ce_lost_exception, exception, ZEND_STRL("leaseExpired"), expired);
+}
+
+static void set_cause(zend_object *exception, const rl_error *error)
+{
+	if (exception->ce == redislock_ce_server_exception) {
+		zend_update_property_string(redislock_ce_server_exception, exception, ZEND_STRL("redisCode"), error->code);
+	} else if (exception->ce == redislock_ce_lost_exception) {
+		set_expired(exception, true);
+	} else if (instanceof_function(exception->ce, redislock_ce_failure_exception)) {
+		zend_update_property_bool(redislock_ce_failure_exception, exception, ZEND_STRL("timedOut"), error->timed_out);
+	}
 }
 
 /* An exception that is not thrown, but an element of QuorumException::$errors. */
@@ -56,9 +66,7 @@ static void make_node_exception(zval *exception, const rl_error *error)
 	ZVAL_STRING(&message, error->message);
 	zend_update_property_ex(zend_ce_exception, Z_OBJ_P(exception), ZSTR_KNOWN(ZEND_STR_MESSAGE), &message);
 	zval_ptr_dtor(&message);
-	if (class_entry == redislock_ce_server_exception) {
-		set_code(Z_OBJ_P(exception), error);
-	}
+	set_cause(Z_OBJ_P(exception), error);
 }
 
 static void set_errors(zend_object *exception, const rl_client *client)
@@ -91,18 +99,18 @@ void php_redislock_throw(const rl_client *client, const rl_error *error)
 		return;
 	}
 	thrown = zend_throw_exception(class_entry, error->message, 0);
-	if (error->status == RL_SERVER) {
-		set_code(thrown, error);
-	} else if (error->status == RL_QUORUM) {
+	set_cause(thrown, error);
+	if (error->status == RL_QUORUM) {
 		set_errors(thrown, client);
 	}
 }
 
-void php_redislock_throw_lost(const char *message, zval *result)
+void php_redislock_throw_lost(const char *message, bool expired, zval *result)
 {
 	zend_object *thrown = zend_throw_exception(redislock_ce_lost_exception, message, 0);
 
 	zend_update_property(redislock_ce_lost_exception, thrown, "result", sizeof("result") - 1, result);
+	set_expired(thrown, expired);
 }
 
 void php_redislock_lock_show_name(const rl_lock *lock, const rl_client *client, char *to, size_t size)
@@ -120,12 +128,13 @@ void php_redislock_lock_show_name(const rl_lock *lock, const rl_client *client, 
 	to[length] = '\0';
 }
 
-void php_redislock_throw_lost_lock(const rl_lock *lock, const rl_client *client, const char *why, zval *result)
+void php_redislock_throw_lost_lock(const rl_lock *lock, const rl_client *client, const char *why, bool expired,
+	zval *result)
 {
 	char name[100];
 	char message[256];
 
 	php_redislock_lock_show_name(lock, client, name, sizeof(name));
 	snprintf(message, sizeof(message), "Lock \"%s\": %s", name, why);
-	php_redislock_throw_lost(message, result);
+	php_redislock_throw_lost(message, expired, result);
 }

@@ -13,11 +13,12 @@
  */
 void php_redislock_throw(const rl_client *client, const rl_error *error);
 
-/* Throws LostException with the result of a callback, which stays the caller's. */
-void php_redislock_throw_lost(const char *message, zval *result);
+/* Throws LostException with the result of a callback, which stays the caller's. expired: for $leaseExpired. */
+void php_redislock_throw_lost(const char *message, bool expired, zval *result);
 
 /* The same, with the name of the lock before the reason. */
-void php_redislock_throw_lost_lock(const rl_lock *lock, const rl_client *client, const char *why, zval *result);
+void php_redislock_throw_lost_lock(const rl_lock *lock, const rl_client *client, const char *why, bool expired,
+	zval *result);
 
 /* The name for a message: printable, and not at any length. */
 void php_redislock_lock_show_name(const rl_lock *lock, const rl_client *client, char *to, size_t size);

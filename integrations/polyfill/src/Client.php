@@ -5,6 +5,7 @@ namespace RedisLock;
 
 use RedisLock\Polyfill\Call;
 use RedisLock\Polyfill\Check;
+use RedisLock\Polyfill\Exceptions;
 use RedisLock\Polyfill\Details;
 use RedisLock\Polyfill\Keys;
 use RedisLock\Polyfill\Place;
@@ -40,9 +41,7 @@ final class Client implements LockProvider
 	{
 		$call = new Call(Place::of($this));
 		$released = $this->run($name, 'release', [Check::token($token), '', '', 0], $call) === 1;
-		return $released || $call->lost === 0 ? $released : throw new UncertainException(
-			"$name: release was sent twice, because its first answer was lost; nobody knows whether the first one released the lock",
-		);
+		return $released || $call->lost === 0 ? $released : throw Exceptions::releasedTwice($name);
 	}
 
 	public function renew(string $name, #[\SensitiveParameter] string $token, float $ttl): bool

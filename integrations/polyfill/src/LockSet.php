@@ -112,6 +112,7 @@ final class LockSet implements MutexSet
 			return $result;
 		}
 		$wasHeld = $this->isHeld();
+		$expired = $this->hasExpired();
 		try {
 			$wasHeld = $this->release($wasHeld ? $minHold : 0.0) && $wasHeld;
 		} catch (FailureException) {
@@ -120,6 +121,6 @@ final class LockSet implements MutexSet
 				(fn () => $this->until = 0.0)->call($lock);
 			}
 		}
-		return $wasHeld ? $result : throw self::lostAtReturn($result);
+		return $wasHeld ? $result : throw self::lostAtReturn($result, $expired);
 	}
 }

@@ -71,7 +71,7 @@ trait Members
 		if (!$this->isHeld()) {
 			throw $this->isGivenUp
 				? new RedisLockError('RedisLock\LockSet::guard(): this object does not hold its locks')
-				: new LostException('We no longer owned all of the locks when guard() was called');
+				: Exceptions::lost('We no longer owned all of the locks when guard() was called', $this->hasExpired());
 		}
 		$result = $this->callGuarded($callback, $this->fences());
 		try {
@@ -79,7 +79,7 @@ trait Members
 				$this->assertHeld();
 			}
 		} catch (LostException) {
-			throw self::lostAtReturn($result);
+			throw self::lostAtReturn($result, $this->hasExpired());
 		}
 		return $result;
 	}
@@ -98,10 +98,19 @@ trait Members
 		return array_map(fn (Mutex $lock): int => (int) $lock->fence(), $this->locks);
 	}
 
-	private static function lostAtReturn(mixed $result): LostException
+	/** Of the first lock that is not held, as for assertHeld(). */
+	private function hasExpired(): bool
 	{
-		$lost = new LostException('We no longer owned all of the locks when the callback returned');
-		$lost->result = $result;
-		return $lost;
+		foreach ($this->locks as $lock) {
+			if (!$lock->isHeld()) {
+				return (fn (): bool => $this->hasExpired())->call($lock);
+			}
+		}
+		return false;
+	}
+
+	private static function lostAtReturn(mixed $result, bool $expired): LostException
+	{
+		return Exceptions::lost('We no longer owned all of the locks when the callback returned', $expired, $result);
 	}
 }

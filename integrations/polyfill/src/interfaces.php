@@ -536,6 +536,8 @@ if (!class_exists(FailureException::class, false)) {
 	/** Redis could not serve us. Catch this one for an outage. */
 	abstract class FailureException extends RedisLockException
 	{
+		/** True: Redis was silent, and may only be stalled. False: it refused, closed the connection or answered. */
+		public bool $timedOut = false;
 	}
 }
 
@@ -589,6 +591,9 @@ if (!class_exists(LostException::class, false)) {
 	{
 		/** The result of the callback of synchronized(). */
 		public mixed $result = null;
+
+		/** True: the lease or renewFor has run out. False: Redis says that the lock is not ours, or renewals fail. */
+		public bool $leaseExpired = false;
 	}
 }
 

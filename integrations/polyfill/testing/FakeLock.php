@@ -11,6 +11,7 @@ use RedisLock\LostException;
 use RedisLock\NotAcquiredException;
 use RedisLock\Polyfill\Check;
 use RedisLock\Polyfill\Checkpoints;
+use RedisLock\Polyfill\Exceptions;
 use RedisLock\Polyfill\Details;
 use RedisLock\Polyfill\Keys;
 use RedisLock\Polyfill\MinHold;
@@ -301,8 +302,11 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 
 	private function lost(string $why, mixed $result = null): LostException
 	{
-		$exception = new LostException("Lock \"$this->name\": $why");
-		$exception->result = $result;
-		return $exception;
+		return Exceptions::lost("Lock \"$this->name\": $why", $this->hasExpired(), $result);
+	}
+
+	private function hasExpired(): bool
+	{
+		return !$this->isGivenUp && ($this->owned['until'] ?? 0) !== 0 && !$this->isHeld();
 	}
 }

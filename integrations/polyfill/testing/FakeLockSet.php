@@ -63,7 +63,7 @@ final class FakeLockSet implements MutexSet
 			$wasHeld = $this->isGivenUp || $this->giveBack($hold);
 			$this->isGivenUp = true;
 		}
-		return $wasHeld ? $result : throw self::lostAtReturn($result);
+		return $wasHeld ? $result : throw self::lostAtReturn($result, false);
 	}
 
 	private function now(): float

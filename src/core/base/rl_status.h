@@ -28,6 +28,7 @@ enum { RL_ERROR_CODE_SIZE = 32, RL_ERROR_MESSAGE_SIZE = 640 };
 /* The message never holds a password or a token. Both strings are always terminated and printable. */
 typedef struct rl_error {
 	rl_status status;
+	bool timed_out;   /* the server was silent: it has not refused anything, and not closed the connection */
 	char code[RL_ERROR_CODE_SIZE];
 	char message[RL_ERROR_MESSAGE_SIZE];
 } rl_error;
@@ -35,6 +36,13 @@ typedef struct rl_error {
 /* Fills the error (format as in printf, cut to size, unprintable bytes become '?') and returns status. */
 rl_status rl_error_set(rl_error *error, rl_status status, const char *format, ...)
 	RL_PRINTF(3, 4);
+
+/* The same for a server that was silent. */
+rl_status rl_error_set_timeout(rl_error *error, rl_status status, const char *format, ...)
+	RL_PRINTF(3, 4);
+
+/* Fills the error with "context: message of the cause". The two may be the same object. Returns status. */
+rl_status rl_error_wrap(rl_error *error, rl_status status, const char *context, const rl_error *cause);
 
 /*
  * Fills the error from an error reply of the server ("CODE text"), prefixed by where it came from.

@@ -14,16 +14,42 @@ static void make_printable(char *text)
 	}
 }
 
+RL_PRINTF(3, 0) static void fill(rl_error *error, rl_status status, const char *format, va_list arguments)
+{
+	error->status = status;
+	error->timed_out = false;
+	error->code[0] = '\0';
+	vsnprintf(error->message, sizeof(error->message), format, arguments);
+	make_printable(error->message);
+}
+
 rl_status rl_error_set(rl_error *error, rl_status status, const char *format, ...)
 {
 	va_list arguments;
 
-	error->status = status;
-	error->code[0] = '\0';
 	va_start(arguments, format);
-	vsnprintf(error->message, sizeof(error->message), format, arguments);
+	fill(error, status, format, arguments);
 	va_end(arguments);
-	make_printable(error->message);
+	return status;
+}
+
+rl_status rl_error_set_timeout(rl_error *error, rl_status status, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	fill(error, status, format, arguments);
+	va_end(arguments);
+	error->timed_out = true;
+	return status;
+}
+
+rl_status rl_error_wrap(rl_error *error, rl_status status, const char *context, const rl_error *cause)
+{
+	const rl_error copy = *cause;
+
+	rl_error_set(error, status, "%s: %s", context, copy.message);
+	error->timed_out = copy.timed_out;
 	return status;
 }
 

@@ -72,7 +72,7 @@ static bool is_replaced(const rl_call *call, rl_health *health, int64_t moment)
 
 static void give_up(rl_call *call, rl_exchange *exchange, int64_t moment)
 {
-	rl_error_set(call->error, RL_CONNECTION, "%s: no answer within %.3f s", call->server->display,
+	rl_error_set_timeout(call->error, RL_CONNECTION, "%s: no answer within %.3f s", call->server->display,
 		(double) call->client->timeout_us / RL_US_PER_S);
 	exchange->outcome = call->stopped ? RL_STOPPED : RL_UNSENT;
 	call->reused = false;

@@ -26,6 +26,14 @@ rl_progress rl_connection_fail(rl_connection *connection, const char *what)
 	return RL_FAILED;
 }
 
+rl_progress rl_connection_fail_errno(rl_connection *connection, int number)
+{
+	/* Only a connect fails with EAGAIN: the server has stopped accepting, and the backlog of its socket is full. */
+	rl_connection_fail(connection, strerror(number == EAGAIN ? ECONNREFUSED : number));
+	connection->error.timed_out = number == ETIMEDOUT || number == EAGAIN;
+	return RL_FAILED;
+}
+
 /* The server answered, but with something whose end cannot be told. */
 static rl_progress refuse(rl_connection *connection, const char *what)
 {
@@ -70,13 +78,13 @@ rl_progress rl_connection_flush(rl_connection *connection)
 static rl_progress feed(rl_connection *connection, const char *bytes, ssize_t got)
 {
 	if (got <= 0 && connection->write_problem != 0) {
-		return rl_connection_fail(connection, strerror(connection->write_problem));
+		return rl_connection_fail_errno(connection, connection->write_problem);
 	}
 	if (got == 0) {
 		return rl_connection_fail(connection, "the server closed the connection");
 	}
 	if (got < 0) {
-		return errno == EAGAIN || errno == EINTR ? RL_PENDING : rl_connection_fail(connection, strerror(errno));
+		return errno == EAGAIN || errno == EINTR ? RL_PENDING : rl_connection_fail_errno(connection, errno);
 	}
 	connection->heard = true;
 	if (!rl_reply_reader_feed(connection->reader, bytes, (size_t) got)) {

@@ -24,7 +24,7 @@ typedef union rl_address {
 	struct sockaddr_in6 v6;
 } rl_address;
 
-/* Begin to connect. A descriptor, or -1 with errno. */
+/* Begin to connect. A descriptor, or -1 with errno; EAGAIN: the backlog of a unix socket is full. */
 int rl_socket_connect(const rl_address *address);
 int rl_socket_connect_unix(const char *path);
 

@@ -80,14 +80,7 @@ bool rl_socket_pair(int pair[2])
 
 bool rl_socket_begin(int fd, const struct sockaddr *address, size_t length)
 {
-	if (connect(fd, address, (socklen_t) length) == 0 || errno == EINPROGRESS || errno == EINTR) {
-		return true;
-	}
-	/* A full backlog of a unix socket answers EAGAIN, which means something else to our callers. */
-	if (errno == EAGAIN) {
-		errno = ECONNREFUSED;
-	}
-	return false;
+	return connect(fd, address, (socklen_t) length) == 0 || errno == EINPROGRESS || errno == EINTR;
 }
 
 int rl_socket_check(int fd)

@@ -200,7 +200,8 @@ static rl_status release(rl_call *call, const rl_keys *keys, rl_slice token, int
 
 	if (result->maybe_run && status == RL_NO) {
 		result->undecided = true;
-		rl_error_set(call->error, RL_UNCERTAIN, "release was sent twice, and the first one may have released the lock");
+		rl_error_set_timeout(call->error, RL_UNCERTAIN,
+			"release was sent twice, and the first one may have released the lock");
 	}
 	result->maybe_run = status != RL_OK && status != RL_NO;
 	return status;
@@ -374,9 +375,7 @@ rl_status rl_quorum_initialize(const rl_client *client, rl_error *error)
 	} else if (status == RL_OK) {
 		status = rl_error_set(error, RL_QUORUM, "the nodes are in service already: initializeQuorum() is for a new quorum");
 	} else if (status == RL_QUORUM) {
-		rl_error cause = *error;
-
-		rl_error_set(error, RL_QUORUM, "initializeQuorum() needs all nodes, and none of them in service: %s", cause.message);
+		rl_error_wrap(error, RL_QUORUM, "initializeQuorum() needs all nodes, and none of them in service", error);
 	}
 	rl_buffer_free(&node_key);
 	return status;

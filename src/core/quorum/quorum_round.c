@@ -130,6 +130,22 @@ rl_request_outcome rl_round_sits_out(const rl_node *node, int64_t left_ms, rl_er
 	return RL_REQUEST_NOT_RUN;
 }
 
+/* Whether a majority is possible once the silent nodes answer. */
+static bool has_timed_out(const rl_round *round)
+{
+	int silent = 0, failed = 0;
+
+	for (int i = 0; i < round->tally.nodes; i++) {
+		const rl_error *error = rl_pipeline_error(&round->nodes[i]);
+
+		if (error->status != RL_OK) {
+			silent += error->timed_out;
+			failed += !error->timed_out;
+		}
+	}
+	return silent > 0 && round->tally.nodes - failed >= round->tally.majority;
+}
+
 rl_status rl_round_fail(rl_round *round)
 {
 	const rl_tally *tally = &round->tally;
@@ -140,7 +156,7 @@ rl_status rl_round_fail(rl_round *round)
 
 		if (rl_pipeline_is_working(node)) {
 			/* The round ended before this node answered. Its error says so, for readers of QuorumException::$errors. */
-			rl_error_set(rl_pipeline_error(node), node->requests->sent_at != 0 ? RL_UNCERTAIN : RL_CONNECTION,
+			rl_error_set_timeout(rl_pipeline_error(node), node->requests->sent_at != 0 ? RL_UNCERTAIN : RL_CONNECTION,
 				"%s: had not answered yet when a majority became impossible", node->server->display);
 		}
 	}
@@ -157,9 +173,11 @@ rl_status rl_round_fail(rl_round *round)
 	}
 	/* Where every node was needed, a majority may have answered. */
 	if (tally->yes + tally->no >= tally->majority && example[0] != '\0') {
-		return rl_error_set(round->call->error, RL_QUORUM, "%s", example);
+		rl_error_set(round->call->error, RL_QUORUM, "%s", example);
+	} else {
+		rl_error_set(round->call->error, RL_QUORUM, "%d of %d nodes gave no usable answer, so there is no majority: %s",
+			tally->nodes - tally->yes - tally->no, tally->nodes, example);
 	}
-	return rl_error_set(round->call->error, RL_QUORUM,
-		"%d of %d nodes gave no usable answer, so there is no majority: %s",
-		tally->nodes - tally->yes - tally->no, tally->nodes, example);
+	round->call->error->timed_out = has_timed_out(round);
+	return RL_QUORUM;
 }

@@ -212,7 +212,7 @@ rl_endpoint *rl_sentinels_decide(rl_sentinels *sentinels)
 	const rl_runtime *runtime = sentinels->client->runtime;
 	rl_masters *masters = sentinels->client->masters;
 	rl_endpoint *master;
-	bool late;
+	bool late, silent;
 	int votes;
 
 	while (!rl_sentinels_step(sentinels, rl_runtime_now(runtime))) {
@@ -221,11 +221,13 @@ rl_endpoint *rl_sentinels_decide(rl_sentinels *sentinels)
 	/* If the master has changed since the question, that news is fresher than these answers. */
 	master = masters->revision != sentinels->revision ? masters->last_master : leader(sentinels, &votes);
 	late = rl_runtime_now(runtime) >= sentinels->until;
+	silent = sentinels->timed_out || sentinels->open > 0;
 	rl_sentinels_end(sentinels, !late);
 	if (master != NULL) {
 		rl_masters_set(masters, master, runtime->connections);
 	} else if (late || sentinels->timed_out || sentinels->error.status == RL_OK) {
 		rl_error_set(&sentinels->error, RL_CONNECTION, "%s: no sentinel answers", sentinels->client->endpoint->display);
+		sentinels->error.timed_out = silent;
 	}
 	return master;
 }

@@ -1,0 +1,58 @@
+--TEST--
+FailureException::$timedOut tells a silent server from one that refuses, closes or answers
+--EXTENSIONS--
+redislock
+--SKIPIF--
+<?php require __DIR__ . '/../include/skipif.inc'; ?>
+--FILE--
+<?php
+require __DIR__ . '/causes.inc';
+require __DIR__ . '/../include/fault_proxy.inc';
+
+$server = RedisServer::start(['tcp-backlog' => '16'], tcp: true);
+$proxy = FaultProxy::before($server);
+$proxy->onCommand('acquire', 'cut', times: 0);
+$closed = failure(false, fn () => $proxy->client(timeout: 30.0)->lock('job')->acquire(), 'a closed connection');
+check($closed instanceof RedisLock\UncertainException, 'the command was sent', $closed);
+$proxy->clear();
+
+$client = $proxy->client(timeout: 30.0);
+$token = ($lock = $client->lock('twice', 600.0))->acquire() ? $lock->detach() : '';
+$client->release('other', $token);
+$proxy->onReply('release', 'cut');
+failure(true, fn () => $client->release('twice', $token), 'a lost answer to a release', 'sent twice');
+
+$server->connect()->must('CONFIG', 'SET', 'maxmemory', 1);
+failure(false, fn () => $server->client(timeout: 30.0)->lock('job')->acquire(), 'an error reply', 'OOM');
+
+$server->signal('STOP');
+$client = new RedisLock\Client($server->dsn(), timeout: 0.02, connectTimeout: 0.02);
+foreach (first_calls($client, 'job') as $what => $call) {
+	failure(true, $call, "stalled: $what");
+}
+$client = new RedisLock\Client($server->tcpDsn(':secret'), timeout: 0.05, connectTimeout: 0.05);
+failure(true, fn () => $client->inspect('job'), 'stalled in the log-in');
+for ($waiting = []; $stream = @stream_socket_client("unix://$server->socket", timeout: 30);) {
+	$waiting[] = $stream;
+}
+$client = new RedisLock\Client($server->dsn(':backlog'), timeout: 30.0, connectTimeout: 30.0);
+failure(true, fn () => $client->inspect('job'), 'a full backlog');
+
+$server->kill();
+$client = new RedisLock\Client($server->tcpDsn(), timeout: 30.0, connectTimeout: 30.0);
+foreach (first_calls($client, 'job') as $what => $call) {
+	failure(false, $call, "dead: $what", 'refused');
+}
+
+final class OwnException extends RedisLock\ConnectionException
+{
+	public function __construct()
+	{
+	}
+}
+same(false, (new OwnException())->timedOut, 'a subclass with its own constructor');
+$old = unserialize('O:29:"RedisLock\ConnectionException":1:{s:10:"' . "\0*\0" . 'message";s:4:"text";}');
+same(['text', false], [$old->getMessage(), $old->timedOut], 'one that was serialized without the property');
+done();
+--EXPECTF--
+%d checks passed
