@@ -2,9 +2,9 @@
 --
 -- KEYS  the waiter's own list
 -- Answers {1}. The waiter reads the answer to its BLPOP instead.
+--include lib/write_expiring.lua
 
 -- Not RPUSH: `redislock top` counts those as hand-overs.
-redis.call('LPUSH', KEYS[1], 'leave')
--- The waiter was woken just before, or its connection is gone: then nobody takes it off the list.
-redis.call('PEXPIRE', KEYS[1], 500)
+-- If the waiter was woken just before, or its connection is gone, nobody takes it off the list.
+write_expiring('500', 'LPUSH', KEYS[1], 'leave')
 return {1}

@@ -7,8 +7,6 @@ local TICKET_MS = 1400
 local flag, fresh_flag = redis.call('GET', wait), string.sub(now_text, 1, -6) .. '00000 0 01 0 '
 
 local function enqueue(member, group, deadline)
-	redis.call('ZADD', queue, group, member)
-	redis.call('ZADD', deadlines, deadline, member)
-	redis.call('PEXPIRE', queue, '1400')
-	redis.call('PEXPIRE', deadlines, '1400')
+	write_expiring('1400', 'ZADD', queue, group, member)
+	write_expiring('1400', 'ZADD', deadlines, deadline, member)
 end

@@ -2,6 +2,7 @@
 -- Frequent commands get their numbers as text, because Redis formats a Lua number slowly.
 --include lib/clock.lua
 --include lib/permits.lua
+--include lib/write_expiring.lua
 
 local lock, fence_key, wake, wait, holders, queue, deadlines = unpack(KEYS)
 holders = holders or KEYS[2]
@@ -40,6 +41,7 @@ end
 
 -- Weight 0 takes the whole lock.
 local function add_holder(token, weight, lease)
+	local extends = used == 0 or redis.call('PTTL', lock) <= tonumber(lease)
 	if used == 0 then
 		redis.call('DEL', holders, wake)
 		state = weight > 0 and 'shared:0' or token
@@ -49,11 +51,14 @@ local function add_holder(token, weight, lease)
 		for i, permit in ipairs({permits(token, weight)}) do
 			entries[2 * i - 1], entries[2 * i] = ends, permit
 		end
-		redis.call('ZADD', holders, unpack(entries))
+		if extends then
+			write_expiring(lease, 'ZADD', holders, unpack(entries))
+		else
+			redis.call('ZADD', holders, unpack(entries))
+		end
 	end
-	if used == 0 or redis.call('PTTL', lock) <= tonumber(lease) then
+	if extends then
 		redis.call('SET', lock, state, 'PX', lease)
-		redis.call('PEXPIRE', holders, lease)
 	end
 	used = used + weight
 end

@@ -3,11 +3,12 @@
 -- Answers as settle_fence() does.
 --include lib/version.lua
 --include lib/settle_fence.lua
+--include lib/time_refused.lua
 
 local function new_fence(key, retention)
 	local time = redis.pcall('TIME')
 	if time.err then
-		return nil, time
+		return nil, time_refused(time)
 	end
 	local now = time[1] .. string.sub('000000' .. time[2], -6)
 	if redis7 then

@@ -1,6 +1,8 @@
+--include lib/write_expiring.lua
+
 -- Wakes a waiter that blocks on the list. Answers false if the server refuses.
 local function notify(list, item)
-	return pcall(redis.call, 'RPUSH', list, item) and redis.pcall('PEXPIRE', list, '500')
+	return (pcall(write_expiring, '500', 'RPUSH', list, item))
 end
 
 -- Wakes the owner of a ticket by its own list, which no client can declare. Where the server refuses that, wakes the

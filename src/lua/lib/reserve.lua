@@ -1,6 +1,8 @@
 -- reserve(lock, fence_key, wake_key): reserves the lock for the next waiter, and wakes exactly that one.
 -- Answers false if that fails (full memory, a key of another type). Nobody is woken then, and the lock key may hold
 -- either value.
+--include lib/write_expiring.lua
+
 local function reserve(lock, fence_key, wake_key)
 	local number = redis.pcall('GET', fence_key)
 	if type(number) ~= 'string' or #number > 16 then
@@ -10,18 +12,10 @@ local function reserve(lock, fence_key, wake_key)
 	if reserved.err then
 		return false
 	end
-	local pushed = redis.pcall('RPUSH', wake_key, number)
-	if type(pushed) ~= 'number' then
-		return false
-	end
-	if pushed > 1 then
+	local ok, pushed = pcall(write_expiring, '500', 'RPUSH', wake_key, number)
+	if ok and pushed > 1 then
 		-- An entry that nobody picked up is older than this reservation.
 		redis.pcall('LTRIM', wake_key, -1, -1)
 	end
-	local expires = redis.pcall('PEXPIRE', wake_key, 500)
-	if type(expires) == 'table' then
-		redis.pcall('DEL', wake_key)
-		return false
-	end
-	return true
+	return ok
 end
