@@ -29,6 +29,12 @@ final class RespError extends \RuntimeException
 			|| (bool) preg_match('/ACL failure|can.t run this command|has no permissions/i', $this->getMessage());
 	}
 
+	/** The server has the command, but no script may call it. */
+	public function isForbiddenInScripts(): bool
+	{
+		return stripos($this->getMessage(), 'not allowed from script') !== false;
+	}
+
 	/** The command does not exist there: renamed, switched off, or not known to a proxy. */
 	public function isUnknownCommand(): bool
 	{

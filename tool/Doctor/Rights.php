@@ -16,6 +16,8 @@ final class Rights
 
 	/** @var array<string, string> command => why not */
 	public array $missing = [];
+	/** @var array<string, string> command that no script may call, whatever the ACL says => the answer */
+	public array $notInScripts = [];
 	/** @var array<string, string> pattern of keys => why not */
 	public array $patterns = [];
 	/** Why names with a hash tag cannot be used. */
@@ -54,7 +56,7 @@ final class Rights
 	/** Can exclusive locks be used, though perhaps by polling? */
 	public function areEnoughForLocks(): bool
 	{
-		return $this->scriptsForbidden === null && $this->patterns === []
+		return $this->scriptsForbidden === null && $this->patterns === [] && $this->notInScripts === []
 			&& array_diff(array_keys($this->missing), ['blpop', ...self::PERMITS]) === [];
 	}
 
@@ -146,9 +148,12 @@ final class Rights
 			}
 			if ($this->refused($answer)) {
 				$this->missing[$command] = $this->words($answer);
+			} elseif ($answer instanceof RespError && $answer->isForbiddenInScripts()) {
+				$this->notInScripts[$command] = $answer->getMessage();
 			}
 		}
-		// Where DEL or LTRIM is what is missing, it goes away by itself or not at all: at least the list has a time to live.
+		// One of the three rights is enough for the key to go away.
+		$this->attempt(0.0, 'SET', $wake, '', 'XX', 'PX', '1');
 		$this->attempt(0.0, 'EVAL', "redis.pcall('DEL', KEYS[1]); redis.pcall('PEXPIRE', KEYS[1], 1000)", '1', $wake);
 	}
 

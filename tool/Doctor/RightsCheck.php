@@ -48,6 +48,14 @@ final class RightsCheck implements Check
 					$this->acl($node, $patient),
 				);
 			}
+			foreach ($rights->notInScripts as $command => $why) {
+				yield Finding::problem(
+					'forbidden-in-scripts',
+					$node->address(),
+					'the server refuses ' . strtoupper($command) . " in scripts, which locks need: $why",
+					'no ACL changes this, so use another server. Users have reported it of TIME on ElastiCache Serverless',
+				);
+			}
 			$missing = array_diff_key($rights->missing, array_flip(Rights::PERMITS));
 			// If locks themselves lack a right, the ACL line of that has these, too.
 			if ($rights->areEnoughForLocks() && count($missing) < count($rights->missing)) {
