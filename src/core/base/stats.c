@@ -62,12 +62,27 @@ static size_t character_length(const unsigned char *text, size_t length)
 	if (text[0] < 0xC2 || text[0] > 0xF4 || size > length || text[1] < least || text[1] > most) {
 		return 0;
 	}
+	/* U+0080 to U+009F, the C1 controls. */
+	if (text[0] == 0xC2 && text[1] < 0xA0) {
+		return 0;
+	}
 	for (size_t i = 2; i < size; i++) {
 		if (text[i] < 0x80 || text[i] > 0xBF) {
 			return 0;
 		}
 	}
 	return size;
+}
+
+static bool is_hex_digit(unsigned char character)
+{
+	return (character >= '0' && character <= '9') || (character >= 'a' && character <= 'f');
+}
+
+/* The backslash of such text is escaped too, or the name would share a group with the one that has that byte. */
+static bool looks_escaped(const unsigned char *text, size_t length)
+{
+	return length >= 4 && text[0] == '\\' && text[1] == 'x' && is_hex_digit(text[2]) && is_hex_digit(text[3]);
 }
 
 /*
@@ -81,7 +96,7 @@ static void make_readable(rl_slice name, char to[RL_STATS_GROUP_NAME])
 
 	memset(to, 0, RL_STATS_GROUP_NAME);
 	for (size_t i = 0; i < name.length;) {
-		size_t size = character_length(from + i, name.length - i);
+		size_t size = looks_escaped(from + i, name.length - i) ? 0 : character_length(from + i, name.length - i);
 		size_t needed = size > 0 ? size : 4;
 
 		if (used + needed >= RL_STATS_GROUP_NAME) {

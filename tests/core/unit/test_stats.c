@@ -102,6 +102,9 @@ static void any_bytes_become_text_that_can_be_shown(void **state)
 		{"\xc3\xa4\xe2\x82\xac\xf0\x9f\x94\x92:", 10, "\xc3\xa4\xe2\x82\xac\xf0\x9f\x94\x92"},
 		{"\xff\xfe:", 3, "\\xff\\xfe"},
 		{"\x80:", 2, "\\x80"},
+		/* C1 controls, and text that looks as they are written. */
+		{"\xc2\x80\xc2\x85\xc2\x9f:", 7, "\\xc2\\x80\\xc2\\x85\\xc2\\x9f"},
+		{"\\xc2\\x85\\xml\\x8:", 16, "\\x5cxc2\\x5cx85\\xml\\x8"},
 		/* Cut off by the colon. */
 		{"\xc3:", 2, "\\xc3"},
 		{"\xe2\x82:", 3, "\\xe2\\x82"},
@@ -115,7 +118,7 @@ static void any_bytes_become_text_that_can_be_shown(void **state)
 		{"\xf4\x90\x80\x80:", 5, "\\xf4\\x90\\x80\\x80"},
 		{"\xf5\x80\x80\x80:", 5, "\\xf5\\x80\\x80\\x80"},
 		/* The edges that are right. */
-		{"\xc2\x80\xed\x9f\xbf\xee\x80\x80\xf4\x8f\xbf\xbf:", 13, "\xc2\x80\xed\x9f\xbf\xee\x80\x80\xf4\x8f\xbf\xbf"},
+		{"\xc2\xa0\xed\x9f\xbf\xee\x80\x80\xf4\x8f\xbf\xbf:", 13, "\xc2\xa0\xed\x9f\xbf\xee\x80\x80\xf4\x8f\xbf\xbf"},
 	};
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -123,11 +126,13 @@ static void any_bytes_become_text_that_can_be_shown(void **state)
 	}
 }
 
-static void what_looks_the_same_is_one_group(void **state)
+static void different_names_are_different_groups(void **state)
 {
 	rl_stats *stats = *state;
 
-	assert_int_equal(find(stats, "\xff:"), find(stats, "\\xff:"));
+	assert_int_not_equal(find(stats, "\xff:"), find(stats, "\\xff:"));
+	assert_int_not_equal(find(stats, "\xc2\x85:"), find(stats, "\\xc2\\x85:"));
+	assert_int_not_equal(find(stats, "\xc2\x85:"), find(stats, "\xc2\\x85:"));
 	assert_int_not_equal(find(stats, "\xff:"), find(stats, "\xfe:"));
 }
 
@@ -263,7 +268,7 @@ int main(void)
 		cmocka_unit_test(without_groups_or_counters_everything_is_other),
 		cmocka_unit_test_setup_teardown(there_are_64_groups_and_the_rest_is_other, begin, end),
 		cmocka_unit_test_setup_teardown(any_bytes_become_text_that_can_be_shown, begin, end),
-		cmocka_unit_test_setup_teardown(what_looks_the_same_is_one_group, begin, end),
+		cmocka_unit_test_setup_teardown(different_names_are_different_groups, begin, end),
 		cmocka_unit_test_setup_teardown(a_long_name_is_cut_between_characters, begin, end),
 		cmocka_unit_test_setup_teardown(values_fall_into_their_buckets, begin, end),
 		cmocka_unit_test_setup_teardown(a_place_that_was_claimed_and_not_named_is_named_by_the_next, begin, end),
