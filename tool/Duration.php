@@ -31,7 +31,7 @@ final class Duration
 		if (is_numeric($text) && $text >= 0) {
 			return (float) $text;
 		}
-		if (is_string($text) && preg_match('/^(\d+(?:\.\d+)?)(ms|[smhd])$/D', $text, $match) === 1) {
+		if (is_string($text) && preg_match('/^(\d+|\d*\.\d+)(ms|[smhd])$/D', $text, $match) === 1) {
 			return (float) $match[1] * self::MILLISECONDS[$match[2]] / 1000;
 		}
 		throw new InvalidArgumentException(sprintf(

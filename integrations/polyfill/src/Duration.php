@@ -16,7 +16,7 @@ final class Duration
 	public static function seconds(string $text, float $default): ?float
 	{
 		$text = trim($text, " \t\r\n");
-		if (preg_match('~^(\d+(?:\.\d+)?)(ms|[smhd])?$~D', $text, $match) === 1) {
+		if (preg_match('~^(\d+|\d*\.\d+)(ms|[smhd])?$~D', $text, $match) === 1) {
 			return (float) $match[1] * self::MILLISECONDS[$match[2] ?? 's'] / 1000;
 		}
 		return $text === '' ? $default : null;

@@ -38,7 +38,7 @@ rl_duration_form rl_duration_parse(rl_slice text, int64_t *microseconds)
 	while (at < end && is_blank(end[-1])) {
 		end--;
 	}
-	if (!is_digit(at, end)) {
+	if (!is_digit(at < end && *at == '.' ? at + 1 : at, end)) {
 		return at == end ? RL_DURATION_EMPTY : RL_DURATION_INVALID;
 	}
 	for (; is_digit(at, end) && whole < INT64_MAX / 100; at++) {

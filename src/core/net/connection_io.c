@@ -3,6 +3,7 @@
 #include "rl_connection_private.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 enum { READ_SIZE = 16 * 1024 };
 
@@ -26,10 +27,22 @@ rl_progress rl_connection_fail(rl_connection *connection, const char *what)
 	return RL_FAILED;
 }
 
+/* A list of sockets with the wrong separator is a valid path, so the parser cannot refuse it. */
+static bool seems_to_be_several_sockets(const rl_endpoint *endpoint)
+{
+	return endpoint->kind == RL_ENDPOINT_UNIX && (strstr(endpoint->host, "://") != NULL
+		|| strstr(endpoint->host, ";/") != NULL || strstr(endpoint->host, " /") != NULL);
+}
+
 rl_progress rl_connection_fail_errno(rl_connection *connection, int number)
 {
+	char what[256];
+
 	/* Only a connect fails with EAGAIN: the server has stopped accepting, and the backlog of its socket is full. */
-	rl_connection_fail(connection, strerror(number == EAGAIN ? ECONNREFUSED : number));
+	snprintf(what, sizeof(what), "%s%s", strerror(number == EAGAIN ? ECONNREFUSED : number),
+		seems_to_be_several_sockets(connection->endpoint)
+			? " (the servers of a quorum are separated by commas, not by ';' or a blank)" : "");
+	rl_connection_fail(connection, what);
 	connection->error.timed_out = number == ETIMEDOUT || number == EAGAIN;
 	return RL_FAILED;
 }
