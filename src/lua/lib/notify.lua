@@ -1,8 +1,8 @@
---include lib/write_expiring.lua
-
 -- Wakes a waiter that blocks on the list. Answers false if the server refuses.
+-- The first PEXPIRE is there for the reason in lib/write_expiring.lua, which would make the release longer.
 local function notify(list, item)
-	return (pcall(write_expiring, '500', 'RPUSH', list, item))
+	return pcall(redis.call, 'PEXPIRE', list, '500') and pcall(redis.call, 'RPUSH', list, item)
+		and redis.pcall('PEXPIRE', list, '500')
 end
 
 -- Wakes the owner of a ticket by its own list, which no client can declare. Where the server refuses that, wakes the

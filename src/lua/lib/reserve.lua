@@ -1,7 +1,7 @@
 -- reserve(lock, fence_key, wake_key): reserves the lock for the next waiter, and wakes exactly that one.
 -- Answers false if that fails (full memory, a key of another type). Nobody is woken then, and the lock key may hold
 -- either value.
---include lib/write_expiring.lua
+--include lib/notify.lua
 
 local function reserve(lock, fence_key, wake_key)
 	local number = redis.pcall('GET', fence_key)
@@ -9,13 +9,10 @@ local function reserve(lock, fence_key, wake_key)
 		number = '0'
 	end
 	local reserved = redis.pcall('SET', lock, 'handoff:' .. number, 'PX', 500)
-	if reserved.err then
+	if reserved.err or not notify(wake_key, number) then
 		return false
 	end
-	local ok, pushed = pcall(write_expiring, '500', 'RPUSH', wake_key, number)
-	if ok and pushed > 1 then
-		-- An entry that nobody picked up is older than this reservation.
-		redis.pcall('LTRIM', wake_key, -1, -1)
-	end
-	return ok
+	-- An entry that nobody picked up is older than this reservation.
+	redis.pcall('LTRIM', wake_key, '-1', '-1')
+	return true
 end
