@@ -3,6 +3,7 @@
 #include "rl_connection_private.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 enum { READ_SIZE = 16 * 1024 };
 
@@ -23,6 +24,26 @@ rl_progress rl_connection_fail(rl_connection *connection, const char *what)
 	rl_error_set(&connection->error, RL_CONNECTION, "%s: %s%s", connection->endpoint->display, what,
 		seems_to_want_tls(connection) ? " (the server sent nothing: does it expect rediss://?)" : "");
 	connection->state = RL_STATE_FAILED;
+	return RL_FAILED;
+}
+
+/* A list of sockets with the wrong separator is a valid path, so the parser cannot refuse it. */
+static bool seems_to_be_several_sockets(const rl_endpoint *endpoint)
+{
+	return endpoint->kind == RL_ENDPOINT_UNIX && (strstr(endpoint->host, "://") != NULL
+		|| strstr(endpoint->host, ";/") != NULL || strstr(endpoint->host, " /") != NULL);
+}
+
+rl_progress rl_connection_fail_errno(rl_connection *connection, int number)
+{
+	char what[256];
+
+	/* Only a connect fails with EAGAIN: the server has stopped accepting, and the backlog of its socket is full. */
+	snprintf(what, sizeof(what), "%s%s", strerror(number == EAGAIN ? ECONNREFUSED : number),
+		seems_to_be_several_sockets(connection->endpoint)
+			? " (the servers of a quorum are separated by commas, not by ';' or a blank)" : "");
+	rl_connection_fail(connection, what);
+	connection->error.timed_out = number == ETIMEDOUT || number == EAGAIN;
 	return RL_FAILED;
 }
 
@@ -70,13 +91,13 @@ rl_progress rl_connection_flush(rl_connection *connection)
 static rl_progress feed(rl_connection *connection, const char *bytes, ssize_t got)
 {
 	if (got <= 0 && connection->write_problem != 0) {
-		return rl_connection_fail(connection, strerror(connection->write_problem));
+		return rl_connection_fail_errno(connection, connection->write_problem);
 	}
 	if (got == 0) {
 		return rl_connection_fail(connection, "the server closed the connection");
 	}
 	if (got < 0) {
-		return errno == EAGAIN || errno == EINTR ? RL_PENDING : rl_connection_fail(connection, strerror(errno));
+		return errno == EAGAIN || errno == EINTR ? RL_PENDING : rl_connection_fail_errno(connection, errno);
 	}
 	connection->heard = true;
 	if (!rl_reply_reader_feed(connection->reader, bytes, (size_t) got)) {

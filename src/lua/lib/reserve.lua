@@ -1,27 +1,18 @@
 -- reserve(lock, fence_key, wake_key): reserves the lock for the next waiter, and wakes exactly that one.
 -- Answers false if that fails (full memory, a key of another type). Nobody is woken then, and the lock key may hold
 -- either value.
+--include lib/notify.lua
+
 local function reserve(lock, fence_key, wake_key)
 	local number = redis.pcall('GET', fence_key)
 	if type(number) ~= 'string' or #number > 16 then
 		number = '0'
 	end
 	local reserved = redis.pcall('SET', lock, 'handoff:' .. number, 'PX', 500)
-	if reserved.err then
+	if reserved.err or not notify(wake_key, number) then
 		return false
 	end
-	local pushed = redis.pcall('RPUSH', wake_key, number)
-	if type(pushed) ~= 'number' then
-		return false
-	end
-	if pushed > 1 then
-		-- An entry that nobody picked up is older than this reservation.
-		redis.pcall('LTRIM', wake_key, -1, -1)
-	end
-	local expires = redis.pcall('PEXPIRE', wake_key, 500)
-	if type(expires) == 'table' then
-		redis.pcall('DEL', wake_key)
-		return false
-	end
+	-- An entry that nobody picked up is older than this reservation.
+	redis.pcall('LTRIM', wake_key, '-1', '-1')
 	return true
 end
