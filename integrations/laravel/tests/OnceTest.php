@@ -81,8 +81,6 @@ final class OnceTest extends DatabaseTestCase
 		foreach ($failures as $number => $failure) {
 			$this->thrownBy(fn () => $this->onceInJob('2', fn () => [self::write(), $failure()]));
 			$this->assertSame([0, 3], [DB::transactionLevel(), $this->database->committed()], "failure $number");
-			// An exception in a cycle can keep a replaced session, and its row locks.
-			gc_collect_cycles();
 		}
 		DB::beginTransaction();
 		$this->assertSame([true, false], [$this->onceInJob('2'), $this->onceInJob('2')]);
@@ -113,6 +111,21 @@ final class OnceTest extends DatabaseTestCase
 		$this->assertSame(2, $this->database->committed());
 		$this->assertTrue($this->onceInJob('3', fn () => $this->assertSame([true, false], $inner())));
 		$this->assertSame([false, 3], [$this->onceInJob('4'), $this->database->committed()]);
+	}
+
+	/** The application, or an exception in a cycle, may keep the old PDO object. Its retry would wait for the id. */
+	#[TestWith(['pgsql'], 'pgsql')]
+	#[TestWith(['mysql'], 'mysql')]
+	#[TestWith(['sqlite'], 'sqlite')]
+	public function testAReplacedSessionKeepsNoRowLocked(string $kind): void
+	{
+		$this->useDatabase($kind);
+		foreach ([fn () => null, self::write(...)] as $then) {
+			$old = DB::getPdo();
+			$this->thrownBy(fn () => $this->onceInJob('1', fn () => [self::write(), DB::reconnect(), $then()]));
+			$this->assertFalse($old->inTransaction());
+		}
+		$this->assertSame([true, 1], [$this->onceInJob('1'), $this->database->committed()]);
 	}
 
 	public function testItThrowsWhereItCannotProtect(): void

@@ -131,7 +131,6 @@ final class OnceTest extends FenceTestCase
 				$write();
 			}));
 			$this->assertSame([0, [0, 0]], [$db->getTransactionNestingLevel(), $this->app->counters()], "no. $index");
-			gc_collect_cycles();
 		}
 		$this->assertSame([true, [1, 0]], [$this->handleOnce(), $this->app->counters()]);
 	}
