@@ -7,6 +7,7 @@ use Illuminate\Cache\ArrayStore as BaseArrayStore;
 use Illuminate\Cache\DatabaseStore;
 use Illuminate\Cache\FileStore;
 use Illuminate\Contracts\Cache\Lock as LockContract;
+use RedisLock\Laravel\Loss\DatabaseConnections;
 
 /**
  * What Fenced has without Redis. In the tests of an application that is an ArrayLock, which has a fence and a clock of its
@@ -40,6 +41,10 @@ final class LocalFence
 	public function __destruct()
 	{
 		if ($this->held !== null && $this->held['pid'] === getmypid()) {
+			if ($this->store instanceof DatabaseStore) {
+				// An open transaction, such as that of once(), will never commit, and would undo the release.
+				DatabaseConnections::rollBackTo([]);
+			}
 			rescue($this->release(...), report: false);
 		}
 	}
@@ -65,9 +70,12 @@ final class LocalFence
 			return $this->lock->releaseAfter($minHold);
 		}
 		$left = ($this->held['since'] ?? 0) + $minHold - microtime(true);
-		$isReleased = $left > 0 ? $this->expireIn((int) ceil($left)) : (bool) $this->lock?->release();
-		$this->held = null;
-		return $isReleased;
+		try {
+			return $left > 0 ? $this->expireIn((int) ceil($left)) : (bool) $this->lock?->release();
+		} finally {
+			// Also after a failure: the destructor must not end the transactions of a process that goes on.
+			$this->held = null;
+		}
 	}
 
 	public function renew(?float $seconds = null): bool

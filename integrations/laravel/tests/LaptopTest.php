@@ -107,9 +107,10 @@ final class LaptopTest extends DatabaseTestCase
 			} catch (RuntimeException $problem) {
 				echo $problem::class, ': ', $problem->getMessage();
 			}
-			$once = fn () => Fenced::once('1', fn () => DB::table('counters')->increment('n'));
+			$write = fn () => DB::table('counters')->increment('n');
+			$once = fn () => Fenced::once('1', $write);
 			Fenced::writes('a')->waitFor(600)->handle(new stdClass(), fn () => [$once(), $once()]);
-			Fenced::writes('a')->handle(new stdClass(), fn () => exit(3));
+			Fenced::writes('a')->handle(new stdClass(), fn () => Fenced::once('2', fn () => [$write(), exit(3)]));
 			CODE);
 		$this->until(fn () => $laptop->output() !== '');
 		$this->assertSame(0, $this->database->committed());
@@ -121,6 +122,18 @@ final class LaptopTest extends DatabaseTestCase
 		$this->assertCount(1, $log);
 		$this->assertStringContainsString('Not protected:', $log[0]);
 		$this->assertTrue($this->isFree('a'), 'after exit');
+	}
+
+	public function testAFailedReleaseLeavesTheCallersTransactionOpen(): void
+	{
+		$this->useStore('database');
+		$reports = $this->collectReports();
+		DB::beginTransaction();
+		(new Fenced('a'))->handle(new stdClass(), fn () => DB::statement('DROP TABLE cache_locks'));
+		$this->assertCount(1, $reports);
+		unset($reports[0]);
+		gc_collect_cycles();
+		$this->assertSame(1, DB::transactionLevel());
 	}
 
 	public function testItsFencesAndThoseOfRedisDoNotMeet(): void
