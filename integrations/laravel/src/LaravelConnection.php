@@ -36,14 +36,15 @@ abstract class LaravelConnection extends RedisManager
 		if (!$redis instanceof RedisManager || !isset($config[$name]) && !isset($config['clusters'][$name])) {
 			return [config('database.redis.client'), config('database.redis'), null];
 		}
-		$connection = $redis->connections[$name] ?? null;
+		$connection = self::opened($redis, $name);
 		return [$redis->driver, $config, $connection === null ? null : self::describe($connection->client())];
 	}
 
 	/** The connection, if Laravel has made it. */
 	public static function opened(Factory $redis, string $name): ?Connection
 	{
-		return $redis instanceof RedisManager ? $redis->connections[$name] ?? null : null;
+		// A mock has no configuration, and expects no call.
+		return $redis instanceof RedisManager && $redis->config ? $redis->connections()[$name] ?? null : null;
 	}
 
 	/** @return array<string, mixed> in the terms of config/database.php; after an outage, only the prefix */
