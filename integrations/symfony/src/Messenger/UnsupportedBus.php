@@ -1,0 +1,30 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger;
+
+use LogicException;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\MessageBusInterface;
+
+/**
+ * Decorates a bus that the bundle could not give its middleware, so that no message runs without its lock.
+ *
+ * @internal
+ */
+final class UnsupportedBus implements MessageBusInterface
+{
+	public function __construct(private readonly MessageBusInterface $bus, private readonly Requirements $requirements)
+	{
+	}
+
+	public function dispatch(object $message, array $stamps = []): Envelope
+	{
+		$envelope = Envelope::wrap($message, $stamps);
+		if ($this->requirements->of($envelope) !== null) {
+			throw new LogicException($envelope->getMessage()::class . ' needs a lock, but redislock/symfony cannot add '
+				. 'its middleware to the buses of this version of Symfony. Update redislock/symfony.');
+		}
+		return $this->bus->dispatch($message, $stamps);
+	}
+}
