@@ -1,0 +1,185 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use Illuminate\Database\Connection;
+use Illuminate\Database\DatabaseManager;
+use Illuminate\Database\DetectsLostConnections;
+use Illuminate\Foundation\Application;
+use Illuminate\Queue\Worker;
+use PHPUnit\Framework\Attributes\Group;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Laravel\Loss\SafePoint;
+use RedisLock\Laravel\Writes\ConnectionName;
+use RedisLock\Pdo\Tests\Reliances\Wildcards;
+use ReflectionClass;
+use ReflectionClassConstant;
+use ReflectionMethod;
+
+require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
+
+/** The details of Laravel that the package relies on, and whose change it would not notice while it runs. */
+final class RelianceTest extends TestCase
+{
+	/** Our class => the first major version of Laravel that has it => methods and properties under Illuminate. */
+	private const MEMBERS = [
+		'Contention' => [11 => ['Queue\Jobs\DatabaseJobRecord::$record', 'Queue\Jobs\RedisJob::$reserved']],
+		'ConnectorSettings' => [13 => [
+			'Redis\Connectors\PhpRedisConnector::normalizeContext',
+			'Redis\Connectors\PhpRedisConnector::formatClusterPassword',
+		]],
+		'LaravelConnection' => [11 => ['Redis\RedisManager::$config', 'Redis\RedisManager::$driver']],
+		'Listeners' => [13 => ['Queue\Worker::$killOnTimeout']],
+		'Loss\SafePoint' => [11 => [
+			'Database\Connection::pretend',
+			'Database\Connection::withoutTablePrefix',
+			'Database\Eloquent\Model::touchOwners',
+			'Database\Eloquent\Relations\BelongsToMany::touchIfTouching',
+			'Database\Eloquent\Relations\BelongsToMany::sync',
+			'Database\Eloquent\Relations\BelongsToMany::toggle',
+			'Redis\Connections\PhpRedisConnection::transaction',
+		], 13 => ['Bus\Queueable::$debounceOwner', 'Events\CallQueuedListener::$shouldBeUnique']],
+		'Loss\WorkerProcess' => [11 => [
+			'Console\Application::call',
+			'Console\Command::runCommand',
+			'Queue\Worker::daemon',
+			'Queue\Worker::runNextJob',
+		]],
+		'Models\CurrentRows' => [11 => ['Database\Eloquent\Model::$table', 'Database\Eloquent\Model::$connection']],
+		'Models\Merge' => [11 => ['Database\Eloquent\Relations\Pivot::getRelatedKey']],
+		'Models\Payload' => [
+			11 => ['Database\Eloquent\Model::$original', 'Bus\Queueable::$chained'],
+			13 => ['Contracts\Database\ModelIdentifier::getClass'],
+		],
+		'Unique\QueuedJobs' => [13 => ['Queue\RedisQueue::getQueueRedisKey']],
+		'Writes\FencedWrites' => [11 => ['Database\Connection::$reconnector']],
+		'Writes\LazyRefresh' => [11 => ['Database\Connection::$beforeStartingTransaction']],
+		'Writes\PdoSwitch' => [
+			11 => ['Database\Connection::$pdo'],
+			13 => ['Database\Connection::getRawDirectPdo', 'Database\Connection::setDirectPdo'],
+		],
+	];
+
+	/** Our class => methods that it looks for on the stack, or calls in Laravel's place. Laravel must call them too. */
+	private const CALLS = [
+		'Loss\SafePoint' => [
+			'Notifications\NotificationSender::sendToNotifiable',
+			'Database\Eloquent\Model::fireModelEvent',
+			'Events\Dispatcher::queueHandler',
+			'Queue\SyncQueue::createPayload',
+		],
+		'Models\Origin' => ['Queue\CallQueuedHandler::dispatchThroughMiddleware'],
+		'Models\QueuedModels' => [
+			'Queue\SerializesAndRestoresModelIdentifiers::restoreModel',
+			'Queue\SerializesAndRestoresModelIdentifiers::restoreCollection',
+		],
+		'Tasks\EventMutex' => ['Console\Scheduling\Event::execute'],
+		'UniqueJobs' => [
+			'Queue\CallQueuedHandler::ensureUniqueJobLockIsReleased',
+			'Queue\CallQueuedHandler::ensureUniqueJobLockIsReleasedViaContext',
+		],
+	];
+
+	public function testTheMembersExist(): void
+	{
+		foreach (self::MEMBERS as $user => $versions) {
+			$due = array_filter($versions, fn ($since) => $since <= (int) Application::VERSION, ARRAY_FILTER_USE_KEY);
+			foreach (array_merge(...$due) as $member) {
+				[$class, $name] = explode('::', "Illuminate\\$member");
+				$exists = $name[0] === '$' ? property_exists($class, substr($name, 1)) : method_exists($class, $name);
+				$this->assertTrue($exists, "$user relies on $member");
+			}
+		}
+	}
+
+	public function testTheMethodsAreCalled(): void
+	{
+		foreach (self::CALLS as $user => $methods) {
+			foreach ($methods as $method) {
+				[$class, $name] = explode('::', "Illuminate\\$method");
+				$isCalled = method_exists($class, $name) && str_contains(self::source($class), "\$this->$name(");
+				$this->assertTrue($isCalled, "$user relies on $method");
+			}
+		}
+	}
+
+	public function testTheArgumentsThatSafePointReadsComeFirst(): void
+	{
+		$first = [
+			'Database\Eloquent\Model::fireModelEvent' => 'event',
+			'Events\Dispatcher::queueHandler' => 'class',
+			'Queue\Queue::createPayload' => 'job',
+			'Queue\Queue::bulk' => 'jobs',
+		];
+		foreach ($first as $method => $name) {
+			$parameters = (new ReflectionMethod(...explode('::', "Illuminate\\$method")))->getParameters();
+			$this->assertSame($name, $parameters[0]->name, $method);
+		}
+	}
+
+	public function testAConnectionHasNoPdoThatPdoSwitchMisses(): void
+	{
+		$getters = preg_grep('/^get\w*Pdo$/', get_class_methods(Connection::class));
+		$known = ['getPdo', 'getRawPdo', 'getReadPdo', 'getRawReadPdo', 'getDirectPdo', 'getRawDirectPdo'];
+		$this->assertSame([], array_diff($getters, $known));
+	}
+
+	public function testConnectionNameKnowsEverySuffix(): void
+	{
+		preg_match_all("/'(::\\w+)'/", self::source(DatabaseManager::class), $suffixes);
+		$this->assertContains('::read', $suffixes[1]);
+		foreach ($suffixes[1] as $suffix) {
+			$this->assertSame('main', ConnectionName::base("main$suffix"));
+		}
+	}
+
+	public function testLaravelRecognizesALostConnectionAsFencedPdoDoes(): void
+	{
+		$this->assertSame(
+			(new ReflectionClass(DetectsLostConnections::class))->getFileName(),
+			(new ReflectionMethod(Connection::class, 'causedByLostConnection'))->getFileName(),
+		);
+		$this->assertStringContainsString('$this->causedByLostConnection(', self::source(Connection::class));
+	}
+
+	/** FencedPdo takes the transaction for counted once beginTransaction() has returned. */
+	public function testATransactionIsCountedRightAfterItsBegin(): void
+	{
+		$this->assertMatchesRegularExpression(
+			'/\$this->createTransaction\(\);\s*\$this->transactions\+\+;/',
+			self::source('Illuminate\Database\Concerns\ManagesTransactions'),
+		);
+	}
+
+	/** Listeners frees the locks at this event. */
+	public function testOnlyKillOnTimeoutSavesAWorkerAfterJobTimedOut(): void
+	{
+		$found = preg_match('/new JobTimedOut\((.*?)\$this->kill\(/s', self::source(Worker::class), $between);
+		$this->assertSame(1, $found);
+		$others = preg_replace('/if \(! static::\$killOnTimeout\) \{.*?\}/s', '', $between[1]);
+		$this->assertDoesNotMatchRegularExpression('/^\s*(throw|return)\b/m', $others);
+	}
+
+	/** Unique\QueuedJobs would take a job under another key for gone, and free its lock. */
+	public function testARedisQueueHasNoOtherKeys(): void
+	{
+		preg_match_all("/\\.\\s*':(\\w+)'/", self::source('Illuminate\Queue\RedisQueue'), $suffixes);
+		$this->assertEqualsCanonicalizing(['delayed', 'notify', 'reserved'], array_values(array_unique($suffixes[1])));
+	}
+
+	#[Group('wildcards')]
+	public function testEveryMethodUnderAWildcardOfSafePointIsKnown(): void
+	{
+		$table = (new ReflectionClassConstant(SafePoint::class, 'STOPPABLE'))->getValue();
+		$folder = dirname((new ReflectionClass(Application::class))->getFileName(), 2);
+		$wildcards = new Wildcards($table, 'Illuminate/', $folder);
+		$this->assertArrayHasKey('Illuminate/Database/Concerns/ManagesTransactions commit', $wildcards->covered());
+		$this->assertSame([], $wildcards->missingFrom(__DIR__ . '/stoppable-methods.txt'), Wildcards::ADVICE);
+	}
+
+	private static function source(string $class): string
+	{
+		return file_get_contents((new ReflectionClass($class))->getFileName());
+	}
+}

@@ -1,0 +1,191 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests;
+
+use Closure;
+use Composer\Autoload\ClassLoader;
+use Doctrine\DBAL\Platforms;
+use Doctrine\ORM\PersistentCollection;
+use Doctrine\ORM\UnitOfWork;
+use LogicException;
+use PHPUnit\Framework\Attributes\Group;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\Tests\Reliances\Wildcards;
+use RedisLock\Symfony\Checkpoint;
+use RedisLock\Symfony\DependencyInjection\MiddlewarePass;
+use RedisLock\Symfony\Messenger;
+use RedisLock\Symfony\Messenger\LockStamp;
+use RedisLock\Symfony\Tests\Stop\Kernel;
+use RedisLock\Symfony\Tests\Stop\Task;
+use RedisLock\Symfony\Tests\Support\Redis;
+use ReflectionClass;
+use ReflectionClassConstant;
+use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
+use Symfony\Component\DependencyInjection\Compiler\PassConfig;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+
+require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
+
+/** The details of Symfony and Doctrine that the package relies on, and what it does without them. */
+final class RelianceTest extends TestCase
+{
+	public function testTheBundleFindsWhatItHooksInto(): void
+	{
+		$seen = [];
+		$redis = str_replace('redislock+unix:', 'redis:', Redis::shared()->dsn);
+		new Kernel([
+			'redislock' => ['messenger' => ['grace' => 30]],
+			'doctrine' => ['dbal' => ['url' => 'sqlite:///:memory:']],
+			'framework' => [
+				'lock' => 'flock',
+				'http_client' => [],
+				'mailer' => ['dsn' => 'null://null'],
+				'cache' => ['app' => 'cache.adapter.redis', 'default_redis_provider' => $redis],
+			],
+		], services: function (ContainerBuilder $container) use (&$seen): void {
+			self::addPass($container, 1, function (ContainerBuilder $container) use (&$seen): void {
+				$seen['middleware'] = array_column($container->getParameter('messenger.bus.default.middleware'), 'id');
+			});
+			self::addPass($container, 9, function (ContainerBuilder $container) use (&$seen): void {
+				$seen['ids'] = $container->getServiceIds();
+				$seen['pool'] = $container->findDefinition('cache.app')->getClass();
+				$seen['connections'] = $container->getDefinition(Messenger\Connections::class)->getArgument(0);
+				foreach ($container->getDefinitions() as $service) {
+					$seen['wrappers'][] = ($service->getArguments()[0] ?? null) instanceof $service
+						? $service->getArgument(0)->getClass()
+						: null;
+				}
+			}, PassConfig::TYPE_BEFORE_REMOVING);
+		});
+
+		// For each new middleware of Messenger, decide whether it runs under the lock.
+		$before = (new ReflectionClassConstant(MiddlewarePass::class, 'BEFORE'))->getValue();
+		$place = array_search(MiddlewarePass::MIDDLEWARE, $seen['middleware'], true);
+		$outside = array_slice($seen['middleware'], 0, $place);
+		$this->assertSame([], array_diff($outside, $before, ['decode_failed_message_middleware']));
+		$this->assertSame(
+			['send_message', Messenger\LockGate::class, Messenger\HandlerMiddleware::class, 'handle_message'],
+			array_values(array_diff(array_slice($seen['middleware'], $place + 1), ['deduplicate_middleware'])),
+		);
+		$ids = [
+			'messenger.routable_message_bus',
+			'.redislock.messenger.transport.doctrine.factory',
+			'.redislock.mailer.transport_factory.smtp',
+			'redislock.fenced_writes.default',
+		];
+		if (class_exists('Symfony\Component\Messenger\Middleware\DeduplicateMiddleware')) {
+			$ids[] = 'messenger.middleware.deduplicate_middleware';
+		}
+		$this->assertSame([], array_diff($ids, $seen['ids']));
+		$this->assertSame(Checkpoint\Cache\RedisAdapter::class, $seen['pool']);
+		$this->assertContains(Checkpoint\HttpClient::class, $seen['wrappers']);
+		$connections = array_map(strval(...), $seen['connections']->getValues());
+		$this->assertContains('doctrine.dbal.default_connection', $connections);
+		$this->assertNotSame([], preg_grep('/^\.cache_connection\./', $connections));
+	}
+
+	public function testWithoutTheListOfMiddlewareOnlyALockedMessageFails(): void
+	{
+		$this->assertOnlyALockedMessageFails(function (ContainerBuilder $container): void {
+			$name = 'messenger.bus.default.middleware';
+			self::addPass($container, 11, function (ContainerBuilder $container) use ($name): void {
+				$container->setParameter('renamed', $container->getParameter($name));
+				$container->getParameterBag()->remove($name);
+			});
+			self::addPass($container, 8, fn ($container) =>
+				$container->setParameter($name, $container->getParameter('renamed')));
+		});
+	}
+
+	public function testWithoutTheSendersLocatorOnlyALockedMessageFails(): void
+	{
+		$this->assertOnlyALockedMessageFails(function (ContainerBuilder $container): void {
+			self::addPass($container, 11, function (ContainerBuilder $container): void {
+				$container->setDefinition('renamed', $container->getDefinition('messenger.senders_locator'));
+				$container->removeDefinition('messenger.senders_locator');
+			});
+			self::addPass($container, 8, fn ($container) =>
+				$container->setAlias('messenger.senders_locator', 'renamed'));
+		});
+	}
+
+	public function testTheInternalMethodsOfTheOrmExist(): void
+	{
+		$methods = [
+			UnitOfWork::class => ['addToIdentityMap', 'removeFromIdentityMap', 'tryGetByIdHash',
+				'setOriginalEntityProperty', 'dispatchPostFlushEvent'],
+			PersistentCollection::class => ['getMapping', 'getSnapshot', 'takeSnapshot', 'setDirty', 'unwrap'],
+		];
+		foreach ($methods as $class => $names) {
+			foreach ($names as $name) {
+				$this->assertTrue(method_exists($class, $name), "$class::$name");
+			}
+		}
+		// IdentityMap looks for it on the stack.
+		$source = file_get_contents((new ReflectionClass(UnitOfWork::class))->getFileName());
+		$this->assertStringContainsString('$this->dispatchPostFlushEvent()', $source);
+	}
+
+	/** DbalConnection follows the levels of a transaction by these words. */
+	public function testTheFirstWordsOfSavepoints(): void
+	{
+		$platforms = [Platforms\PostgreSQLPlatform::class, Platforms\MySQLPlatform::class];
+		foreach ([...$platforms, Platforms\SQLServerPlatform::class, Platforms\OraclePlatform::class] as $class) {
+			$platform = new $class();
+			$this->assertMatchesRegularExpression('/^SAVE(POINT)? /', $platform->createSavePoint('a'));
+			$this->assertStringStartsWith('ROLLBACK ', $platform->rollbackSavePoint('a'));
+			if ($platform->supportsReleaseSavepoints()) {
+				$this->assertStringStartsWith('RELEASE ', $platform->releaseSavePoint('a'));
+			}
+		}
+	}
+
+	#[Group('wildcards')]
+	public function testEveryMethodUnderAWildcardOfSafePointIsKnown(): void
+	{
+		$table = (new ReflectionClassConstant(Checkpoint\SafePoint::class, 'STOPPABLE'))->getValue();
+		$vendor = dirname((new ReflectionClass(ClassLoader::class))->getFileName(), 2);
+		$wildcards = new Wildcards($table, '', "$vendor/symfony", "$vendor/doctrine");
+		$this->assertArrayHasKey('Doctrine/ORM/EntityManager flush', $wildcards->covered());
+		$this->assertSame([], $wildcards->missingFrom(__DIR__ . '/stoppable-methods.txt'), Wildcards::ADVICE);
+	}
+
+	private function assertOnlyALockedMessageFails(Closure $change): void
+	{
+		$bus = (new Kernel(['redislock' => []], services: $change))->get('messenger.default_bus');
+		$runs = 0;
+		$received = new Envelope(new Task(function () use (&$runs): void {
+			$runs++;
+		}), [new ReceivedStamp('tasks')]);
+		$bus->dispatch($received);
+		try {
+			$bus->dispatch($received, [new LockStamp('reliance')]);
+			$message = 'handled without a lock';
+		} catch (LogicException $refusal) {
+			$message = $refusal->getMessage();
+		}
+		$this->assertStringContainsString('Task needs a lock, but redislock/symfony cannot add', $message);
+		$this->assertSame(1, $runs);
+	}
+
+	private static function addPass(
+		ContainerBuilder $container,
+		int $priority,
+		Closure $process,
+		string $type = PassConfig::TYPE_BEFORE_OPTIMIZATION,
+	): void {
+		$container->addCompilerPass(new class ($process) implements CompilerPassInterface {
+			public function __construct(private Closure $process)
+			{
+			}
+
+			public function process(ContainerBuilder $container): void
+			{
+				($this->process)($container);
+			}
+		}, $type, $priority);
+	}
+}
