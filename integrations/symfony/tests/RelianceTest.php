@@ -130,6 +130,7 @@ final class RelianceTest extends TestCase
 	}
 
 	/** DbalConnection follows the levels of a transaction by these words. */
+	#[Group('fence')]
 	public function testTheFirstWordsOfSavepoints(): void
 	{
 		$platforms = [Platforms\PostgreSQLPlatform::class, Platforms\MySQLPlatform::class];
@@ -143,7 +144,7 @@ final class RelianceTest extends TestCase
 		}
 	}
 
-	#[Group('wildcards')]
+	#[Group('fence'), Group('wildcards')]
 	public function testEveryMethodUnderAWildcardOfSafePointIsKnown(): void
 	{
 		$table = (new ReflectionClassConstant(Checkpoint\SafePoint::class, 'STOPPABLE'))->getValue();
