@@ -56,7 +56,6 @@ final class JobWithoutUniqueLockTest extends QueueTestCase
 		$ways = [
 			'chain' => fn ($job) => Bus::chain([$job])->dispatch(),
 			'batch' => fn ($job) => Bus::batch([$job])->dispatch(),
-			'push' => fn ($job) => Queue::push($job),
 			'sync' => fn ($job) => rescue(fn () => dispatch_sync($job), report: false),
 		];
 		$runs = 0;
@@ -81,8 +80,8 @@ final class JobWithoutUniqueLockTest extends QueueTestCase
 			$this->app['queue.worker']->runNextJob('redis', "$this->id-later", new WorkerOptions(sleep: 0));
 			$this->assertFree($name);
 		}
-		$this->assertSame([26, 0], [$runs, $this->jobsInQueue()]);
-		$this->assertGreaterThanOrEqual(24, $this->failures);
+		$this->assertSame([20, 0], [$runs, $this->jobsInQueue()]);
+		$this->assertGreaterThanOrEqual(18, $this->failures);
 	}
 
 	public function testAJobKeepsItsLockThroughTheJobsThatItRuns(): void
@@ -150,6 +149,15 @@ final class JobWithoutUniqueLockTest extends QueueTestCase
 		}
 		dispatch_sync($job);
 		$this->assertFree(self::uniqueName($job));
+	}
+
+	public function testAJobOfAnOutboxFreesTheLockThatAnotherProcessTook(): void
+	{
+		$name = self::uniqueName($job = self::job());
+		$this->redis()->setex($this->key($name), 600, 'the request');
+		Queue::push($job);
+		$this->work();
+		$this->assertFree($name);
 	}
 
 	#[Group('since-12')]
