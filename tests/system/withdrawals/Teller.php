@@ -1,0 +1,54 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Withdrawals;
+
+use Closure;
+use RuntimeException;
+
+/** A worker's side of the dialogue with Bank. The worker reports what it does, and waits where the test wants it to. */
+final class Teller
+{
+	private static bool $runsFreely = false;
+
+	/**
+	 * Comes before each poll of the queue. The answers are "go", "free" (never ask again), or withdrawals to dispatch.
+	 *
+	 * @param Closure(int, int, string, string): mixed $dispatch gets the number, the account, the lock and the form
+	 */
+	public static function ready(Closure $dispatch): void
+	{
+		while (!self::$runsFreely && ($answer = self::ask('ready')) !== 'go') {
+			self::$runsFreely = $answer === 'free';
+			foreach (json_decode($answer, true) ?? [] as $withdrawal) {
+				$dispatch(...$withdrawal);
+			}
+		}
+	}
+
+	/** Only the first attempt that comes to a breakpoint stops there. */
+	public static function reach(string $stage, int $number): void
+	{
+		$breakpoint = getenv('TEST_BREAKPOINTS') . "/$stage-$number";
+		if (file_exists($breakpoint) && @unlink($breakpoint) && self::ask('stopped') === 'throw') {
+			throw new RuntimeException('the callback gives up');
+		}
+	}
+
+	public static function finish(int $number, bool $hasRun): void
+	{
+		echo $hasRun ? 'ran' : 'skipped', " $number\n";
+		self::reach('committed', $number);
+	}
+
+	public static function fail(\Throwable $problem): void
+	{
+		echo 'failed ', $problem::class, ': ', strtr($problem->getMessage(), "\n", ' '), "\n";
+	}
+
+	private static function ask(string $question): string
+	{
+		echo "$question\n";
+		return trim(fgets(STDIN) ?: exit(1));
+	}
+}

@@ -1,0 +1,49 @@
+<?php
+declare(strict_types=1);
+
+// For ./run, which has checked the arguments: WITHDRAWALS FRAMEWORKS PARTS DATABASE. The lists have spaces.
+
+namespace RedisLock\Tests\Withdrawals;
+
+require __DIR__ . '/faults.php';
+
+[$frameworks, $parts, $database] = [explode(' ', $argv[2]), explode(' ', $argv[3]), $argv[4]];
+$scenarios = [
+	'storm' => ['storm' => static fn (Bank $bank, string $form) => storm($bank, $form, (int) $argv[1])],
+	'overlaps' => ['overlaps' => overlaps(...)],
+	'cuts' => [
+		'cuts, retry in the same worker' => static fn (Bank $bank, string $form) => cuts($bank, $form, true),
+		'cuts, retry in another worker' => static fn (Bank $bank, string $form) => cuts($bank, $form, false),
+	],
+];
+$hasFailed = false;
+$report = static function (bool $holds, string $line) use (&$hasFailed): void {
+	$hasFailed = $hasFailed || !$holds;
+	echo $holds ? 'ok' : 'FAILED', " $line\n";
+};
+foreach ($frameworks as $framework) {
+	$bank = new Bank($framework, $database === 'mariadb' ? 'mysql' : $database);
+	$possible = $database === 'sqlite' ? array_diff($parts, ['cuts', 'statements']) : $parts;
+	// The control: without once(), the same faults must repeat a withdrawal.
+	$forms = $database === 'pgsql' || getenv('TEST_LONG') ? ['transaction', 'once'] : ['once'];
+	foreach (array_merge(...array_values(array_intersect_key($scenarios, array_flip($possible)))) as $name => $run) {
+		foreach (getenv('FORM') ? [getenv('FORM')] : $forms as $form) {
+			$faults = $run($bank, $form);
+			$books = $bank->closeBooks();
+			$isRight = $books['repeated'] + $books['missing'] + $books['wrongBalances'] === 0;
+			$report(
+				$form === 'once' ? $isRight : $books['repeated'] > 0,
+				"$framework, $database, $name" . ($form === 'once' ? '' : ', WITHOUT once()') . vsprintf(
+					': %d withdrawals took %d cents, %d repeated, %d missing, %d wrong balances',
+					$books,
+				) . " ($faults)",
+			);
+		}
+	}
+	if (in_array('statements', $possible, true)) {
+		$statements = extra_statements($bank);
+		$report($statements <= 1, "$framework, $database: statements that once() adds: $statements");
+	}
+	unset($bank);
+}
+exit((int) $hasFailed);
