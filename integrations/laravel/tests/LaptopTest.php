@@ -82,7 +82,8 @@ final class LaptopTest extends DatabaseTestCase
 
 		$two = fn () => (new Fenced('two'))->atMost(2)->dontRelease();
 		$inside = fn ($work) => fn () => $two()->handle(new stdClass(), $work) ?? 'full';
-		$this->assertSame(['runs', 'full'], [$inside($inside(fn () => 'runs'))(), $inside($inside($inside(fn () => 1)))()]);
+		$this->assertSame('runs', $inside($inside(fn () => 'runs'))());
+		$this->assertSame('full', $inside($inside($inside(fn () => 'runs')))());
 
 		$this->runSynchronously(fn () => null, [(new Fenced('held'))->holdAtLeast(600)]);
 		$this->assertFalse($this->isFree('held'));
@@ -106,7 +107,8 @@ final class LaptopTest extends DatabaseTestCase
 			} catch (RuntimeException $problem) {
 				echo $problem::class, ': ', $problem->getMessage();
 			}
-			Fenced::writes('a')->waitFor(60)->handle(new stdClass(), fn () => DB::table('counters')->increment('n'));
+			$once = fn () => Fenced::once('1', fn () => DB::table('counters')->increment('n'));
+			Fenced::writes('a')->waitFor(600)->handle(new stdClass(), fn () => [$once(), $once()]);
 			Fenced::writes('a')->handle(new stdClass(), fn () => exit(3));
 			CODE);
 		$this->until(fn () => $laptop->output() !== '');
