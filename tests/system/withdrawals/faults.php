@@ -117,10 +117,11 @@ function overlaps(Bank $bank, string $form): string
 	foreach ([['read', 'go'], ['read', 'throw'], ['written', 'go'], ['written', 'throw']] as [$stage, $end]) {
 		$bank->breakAt($stage, $number = $bank->open(1)[0]);
 		$bank->dispatch([$number], $form, 'one');
-		while (!$first->hasSaid('stopped')) {
+		$bank->until('the first worker is in its callback', static function () use ($bank, $first): bool {
 			$bank->redeliver();
 			$bank->step($first);
-		}
+			return $first->hasSaid('stopped');
+		});
 		$isBlocked = $bank->watchForBlocking();
 		$bank->dispatch([$number], $form, 'another');
 		$bank->workUntil('the second worker has arrived', static fn () => $isBlocked() || $bank->auditRows($number) > 0);
