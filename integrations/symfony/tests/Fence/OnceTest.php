@@ -92,6 +92,8 @@ final class OnceTest extends FenceTestCase
 	public function testNoFlushWritesWhatAFailedCallbackHasChanged(array $settings): void
 	{
 		$this->app = $this->shop('pgsql', $settings);
+		// Without them, DBAL 3 lets nothing commit after a nested rollback. DBAL 4 always has them.
+		$this->app->db->setNestTransactionsWithSavepoints(true);
 		$handler = function (string $body): void {
 			try {
 				$this->lock()->once('id', fn () => [$this->increment(), throw new DomainException()]);
@@ -118,6 +120,7 @@ final class OnceTest extends FenceTestCase
 		// The raw ROLLBACK leaves what a deadlock on MySQL leaves: DBAL counts a transaction that is gone.
 		$ends = [$db->commit(...), $db->rollBack(...), $db->close(...), $db->beginTransaction(...)];
 		$ends[] = static fn () => $db->transactional(static fn () => $db->executeStatement('ROLLBACK'));
+		$ends[] = static fn () => [$db->beginTransaction(), $db->executeStatement('ROLLBACK')];
 		foreach ($ends as $index => $end) {
 			$this->failureOf(fn () => $this->handleOnce(static function () use ($write, $end): void {
 				$write();
