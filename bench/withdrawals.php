@@ -57,20 +57,19 @@ function measure(string $framework, int $rounds, int $withdrawals): array
 	$rows = [];
 	foreach (TITLES[$framework] as $form => $title) {
 		$seconds = array_column($results[$form], 'seconds');
-		$ratio = static fn (float $our, array $theirs): float => $our / $theirs['seconds'];
+		$ratios = array_map(fdiv(...), $seconds, array_column($results['stock'], 'seconds'));
 		$rows["$all withdrawals of one cent"][] = $title;
-		$rows['time'][] = sprintf('%.1f s (%.2f ×)', median($seconds), median(array_map($ratio, $seconds, $results['stock'])));
+		$rows['time'][] = sprintf('%.1f s (%.2f ×)', median($seconds), median($ratios));
 		$rows['attempts'][] = number_format(median(array_column($results[$form], 'attempts')));
 		$rows['lost updates'][] = number_format(array_sum(array_column($results[$form], 'lost')));
 		$cents = $repeated = $statements = '';
-		$bank = new Bank($framework, 'pgsql', isStock: $form === 'stock');
 		if ($framework === 'laravel') {
-			storm($bank, $form, $withdrawals);
+			storm($bank = new Bank($framework, 'pgsql', isStock: $form === 'stock'), $form, $withdrawals);
 			$books = books($bank, $form);
 			[$cents, $repeated] = [number_format($books['cents']), number_format($books['repeated'])];
 		}
 		if ($form === 'once') {
-			$statements = extra_statements($bank);
+			$statements = extra_statements(new Bank($framework, 'pgsql'));
 			expect($statements <= 1, "once() adds at most one statement, not $statements");
 		}
 		$rows['cents taken under faults'][] = $cents;

@@ -9,6 +9,7 @@ use RedisLock\Pdo\Tests\Faults\CounterDatabase;
 use RedisLock\Pdo\Tests\Faults\Worker;
 use RedisServer;
 use RuntimeException;
+use WeakMap;
 
 // Either framework's autoloader has redislock/pdo.
 require_once getenv('TEST_LARAVEL_VENDOR') . '/autoload.php';
@@ -31,6 +32,9 @@ final class Bank
 	/** @var array<string, int> how often the workers have said each line, and each first word */
 	private array $said = [];
 
+	/** @var WeakMap<Worker, int> how many bytes of each worker's output are in $said */
+	private WeakMap $recorded;
+
 	/** @var array<int, int> the account of each withdrawal */
 	private array $accounts = [];
 
@@ -51,6 +55,7 @@ final class Bank
 		private readonly bool $isStock = false,
 		private readonly bool $hasFaults = true,
 	) {
+		$this->recorded = new WeakMap();
 		$this->database = new CounterDatabase($kind);
 		$this->database->pdo->exec('CREATE TABLE accounts (id INT PRIMARY KEY, cents INT NOT NULL)');
 		$this->database->pdo->exec('CREATE TABLE audit (id VARCHAR(32) PRIMARY KEY, number INT NOT NULL)');
@@ -95,7 +100,7 @@ final class Bank
 	/** @param string $form "once"; "transaction" is the same without once(); "stock" needs $isStock */
 	public function dispatch(array $numbers, string $form, string $lock = 'account'): void
 	{
-		$withdrawal = fn (int $number) => [$number, $this->accounts[$number], "$lock:{$this->accounts[$number]}", $form];
+		$withdrawal = fn (int $number) => [$number, $account = $this->accounts[$number], "$lock:$account", $form];
 		$this->dispatcher->tell(json_encode(array_map($withdrawal, $numbers)));
 		$this->until('the jobs are queued', fn () => $this->dispatcher->hasSaid('ready'));
 	}
@@ -109,6 +114,7 @@ final class Bank
 	{
 		$this->record($worker);
 		$worker->tell($answer);
+		unset($this->recorded[$worker]);
 	}
 
 	/** Lets one worker make one attempt. */
@@ -140,6 +146,7 @@ final class Bank
 			$next = array_filter($ready, static fn (Worker $worker) => $worker->hasSaid('attempt'));
 			if (count($ready) === count($workers)) {
 				if ($this->size() === 0) {
+					array_map($this->record(...), $workers);
 					return true;
 				}
 				$this->redeliver();
@@ -148,9 +155,6 @@ final class Bank
 			array_map(fn (Worker $worker) => $this->tell($worker, 'go'), $next);
 			return false;
 		});
-		// An empty list of withdrawals only collects what they have said.
-		array_map(fn (Worker $worker) => $this->tell($worker, '[]'), $workers);
-		array_map(fn (Worker $one) => $this->until('it is ready', static fn () => $one->hasSaid('ready')), $workers);
 	}
 
 	/** Lets the workers run as they would in production, and returns the seconds until the queue is empty. It ends them. */
@@ -160,7 +164,7 @@ final class Bank
 		array_map(fn (Worker $worker) => $this->tell($worker, 'free'), $this->workers);
 		// Reading their output keeps the pipes from filling up.
 		$read = fn () => array_map(static fn (Worker $worker) => $worker->output(), $this->workers);
-		$this->until('the queue is empty', fn () => $read() && $this->size() === 0, microseconds: 20_000);
+		$this->until('the queue is empty', fn () => $read() && $this->size() === 0);
 		$seconds = (hrtime(true) - $start) / 1e9;
 		array_map($this->record(...), $this->workers);
 		$this->workers = [];
@@ -216,7 +220,10 @@ final class Bank
 		return fn (): bool => $this->database->isBlocked() || $this->said('busy') > $before;
 	}
 
-	/** Counts a line or a first word, up to each worker's last answer. "busy" and "refused" are kinds of "failed". */
+	/**
+	 * Counts a line or a first word, up to each worker's last answer or drain().
+	 * "busy" and "refused" are kinds of "failed".
+	 */
 	public function said(string $words): int
 	{
 		return $this->said[$words] ?? 0;
@@ -251,13 +258,16 @@ final class Bank
 	}
 
 	/** The limit only keeps a test from hanging. */
-	public function until(string $what, Closure $condition, int $microseconds = 3000): mixed
+	public function until(string $what, Closure $condition): mixed
 	{
-		for ($end = time() + ((int) getenv('TEST_PATIENCE') ?: 600); !($result = $condition());) {
-			if (time() > $end) {
-				$failures = preg_grep('/^(attempt|ran|skipped|ready|stopped)\b/', array_keys($this->said), PREG_GREP_INVERT);
-				throw new RuntimeException("waited in vain until $what:\n" . implode("\n", array_slice($failures, -8)));
+		for ($start = hrtime(true); !($result = $condition());) {
+			$seconds = (hrtime(true) - $start) / 1e9;
+			if ($seconds > ((int) getenv('TEST_PATIENCE') ?: 600)) {
+				$failures = array_slice(preg_grep('/^failed /', array_keys($this->said)), -8);
+				throw new RuntimeException("waited in vain until $what:\n" . implode("\n", $failures));
 			}
+			// A long wait polls less often, to leave the processors to the workers.
+			$microseconds = (int) min(25_000, 3000 + $seconds * 100_000);
 			if ($this->cutter === null) {
 				usleep($microseconds);
 			} else {
@@ -269,7 +279,9 @@ final class Bank
 
 	private function record(Worker $worker): void
 	{
-		foreach (array_filter(explode("\n", $worker->output())) as $line) {
+		$new = substr($output = $worker->output(), $this->recorded[$worker] ?? 0);
+		$this->recorded[$worker] = strlen($output);
+		foreach (array_filter(explode("\n", $new)) as $line) {
 			$kind = match (true) {
 				str_contains($line, 'database is locked') => 'busy',
 				preg_match('/StaleFence|is stale for|LostException/', $line) === 1 => 'refused',

@@ -90,20 +90,23 @@ function cuts(Bank $bank, string $form, bool $retriesItself): string
 {
 	$victim = $bank->startWorker($bank->cutter->socket);
 	$cuts = [];
-	for ($packet = 0, $isCut = true; $isCut; $packet++) {
-		foreach ([0, 1] as $arrives) {
-			// The next job of that worker must succeed, too. It leaves an open connection, so the packets are the same.
-			$bank->dispatch($bank->open(1), $form);
-			$bank->drain([$victim]);
-			$bank->dispatch([$number] = $bank->open(1), $form);
-			$bank->cutter->plan($packet, (bool) $arrives, function (string $bytes) use ($bank, $number, $packet, &$cuts) {
-				$cuts[$packet][] = [stripos($bytes, 'COMMIT') !== false, $bank->auditRows($number)];
-			});
-			$bank->step($victim);
-			$bank->cutter->plan();
-			$bank->drain([$retriesItself ? $victim : $bank->workers[0]]);
-			$isCut = isset($cuts[$packet][$arrives]);
-		}
+	// Each packet has two trials. They end with a job that has had fewer packets.
+	for ($trial = 0, $isWhole = false; !$isWhole;) {
+		[$packet, $arrives] = [intdiv($trial, 2), $trial % 2];
+		// The next job of that worker must succeed, too. It leaves an open connection, so the packets are the same.
+		$bank->dispatch($bank->open(1), $form);
+		$bank->drain([$victim]);
+		$bank->dispatch([$number] = $bank->open(1), $form);
+		$note = static function (string $bytes) use ($bank, $number, $packet, &$cuts): void {
+			$cuts[$packet][] = [stripos($bytes, 'COMMIT') !== false, $bank->auditRows($number)];
+		};
+		$bank->cutter->plan($packet, (bool) $arrives, $note);
+		$bank->step($victim);
+		$bank->cutter->plan();
+		// An attempt can also end early because Redis was slow. That trial is repeated.
+		$trial += (int) isset($cuts[$packet][$arrives]);
+		$isWhole = !isset($cuts[$packet][$arrives]) && $victim->hasSaid("ran $number");
+		$bank->drain([$retriesItself ? $victim : $bank->workers[0]]);
 	}
 	expect(in_array([[true, 0], [true, 1]], $cuts, true), 'the COMMIT was cut before and after it took effect');
 	expect($bank->said('failed') > 0, 'a cut has failed an attempt');
@@ -124,7 +127,7 @@ function overlaps(Bank $bank, string $form): string
 		});
 		$isBlocked = $bank->watchForBlocking();
 		$bank->dispatch([$number], $form, 'another');
-		$bank->workUntil('the second worker has arrived', static fn () => $isBlocked() || $bank->auditRows($number) > 0);
+		$bank->workUntil('a second worker has come', static fn () => $isBlocked() || $bank->auditRows($number) > 0);
 		$bank->tell($first, $end);
 		$bank->drain();
 		$isOnce = $bank->said("ran $number") === 1 && $bank->said("skipped $number") > 0;

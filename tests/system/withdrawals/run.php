@@ -11,11 +11,14 @@ require __DIR__ . '/faults.php';
 $scenarios = [
 	'storm' => ['storm' => static fn (Bank $bank, string $form) => storm($bank, $form, (int) $argv[1])],
 	'overlaps' => ['overlaps' => overlaps(...)],
-	'cuts' => [
-		'cuts, retry in the same worker' => static fn (Bank $bank, string $form) => cuts($bank, $form, true),
-		'cuts, retry in another worker' => static fn (Bank $bank, string $form) => cuts($bank, $form, false),
-	],
+	'cuts' => ['cuts, retry in the same worker' => static fn (Bank $bank, string $form) => cuts($bank, $form, true)],
 ];
+$forms = ['once'];
+if ($database === 'pgsql' || getenv('TEST_LONG')) {
+	$scenarios['cuts']['cuts, retry in another worker'] = static fn (Bank $bank, $form) => cuts($bank, $form, false);
+	// The control: without once(), the same faults must repeat a withdrawal.
+	$forms[] = 'transaction';
+}
 $hasFailed = false;
 $report = static function (bool $holds, string $line) use (&$hasFailed): void {
 	$hasFailed = $hasFailed || !$holds;
@@ -24,10 +27,8 @@ $report = static function (bool $holds, string $line) use (&$hasFailed): void {
 foreach ($frameworks as $framework) {
 	$bank = new Bank($framework, $database === 'mariadb' ? 'mysql' : $database);
 	$possible = $database === 'sqlite' ? array_diff($parts, ['cuts', 'statements']) : $parts;
-	// The control: without once(), the same faults must repeat a withdrawal.
-	$forms = $database === 'pgsql' || getenv('TEST_LONG') ? ['transaction', 'once'] : ['once'];
 	foreach (array_merge(...array_values(array_intersect_key($scenarios, array_flip($possible)))) as $name => $run) {
-		foreach (getenv('FORM') ? [getenv('FORM')] : $forms as $form) {
+		foreach ($forms as $form) {
 			$faults = $run($bank, $form);
 			$books = $bank->closeBooks();
 			$isRight = $books['repeated'] + $books['missing'] + $books['wrongBalances'] === 0;

@@ -98,6 +98,6 @@ Queue::looping(static fn () => Teller::ready($dispatch));
 Queue::before(static fn () => print("attempt\n"));
 Queue::exceptionOccurred(static fn (JobExceptionOccurred $event) => Teller::fail($event->exception));
 // Laravel's worker quits after it has lost a connection. This process stays, so that a retry meets what was left.
-while ($app->make(Kernel::class)->call('queue:work', ['--sleep' => 0.01, '--memory' => 1024, '--quiet' => true]) === 0) {
+while ($app->make(Kernel::class)->call('queue:work --sleep=0.01 --memory=1024 --quiet') === 0) {
 	$app->make('queue.worker')->shouldQuit = false;
 }
