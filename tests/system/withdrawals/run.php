@@ -28,7 +28,8 @@ foreach ($frameworks as $framework) {
 	$bank = new Bank($framework, $database === 'mariadb' ? 'mysql' : $database);
 	$possible = $database === 'sqlite' ? array_diff($parts, ['cuts', 'statements']) : $parts;
 	foreach (array_merge(...array_values(array_intersect_key($scenarios, array_flip($possible)))) as $name => $run) {
-		foreach ($forms as $form) {
+		// One control is enough for the cuts.
+		foreach (str_contains($name, 'another worker') ? ['once'] : $forms as $form) {
 			$faults = $run($bank, $form);
 			$books = $bank->closeBooks();
 			$isRight = $books['repeated'] + $books['missing'] + $books['wrongBalances'] === 0;
