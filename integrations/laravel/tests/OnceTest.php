@@ -5,6 +5,7 @@ namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\ScriptedJob;
 use Closure;
+use Illuminate\Database\DeadlockException;
 use Illuminate\Database\Events\TransactionCommitted;
 use Illuminate\Database\Events\TransactionCommitting;
 use Illuminate\Queue\WorkerOptions;
@@ -12,6 +13,7 @@ use Illuminate\Support\Facades\Artisan;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
+use PDOException;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
@@ -126,6 +128,33 @@ final class OnceTest extends DatabaseTestCase
 			$this->assertFalse($old->inTransaction());
 		}
 		$this->assertSame([true, 1], [$this->onceInJob('1'), $this->database->committed()]);
+	}
+
+	/** Laravel takes such an error for the end of the whole transaction, but a lock wait timeout does not end it. */
+	#[TestWith(['pgsql'], 'pgsql')]
+	#[TestWith(['mysql'], 'mysql')]
+	#[TestWith(['sqlite'], 'sqlite')]
+	public function testAConflictInsideACallersTransactionLeavesNoId(string $kind): void
+	{
+		$this->useDatabase($kind);
+		$timeout = new PDOException('Lock wait timeout exceeded; try restarting transaction');
+		$conflict = fn () => [self::write(), throw $timeout];
+		$problem = DB::transaction(fn () => $this->thrownBy(fn () => $this->onceInJob('1', $conflict)));
+		$this->assertInstanceOf(DeadlockException::class, $problem);
+		$this->assertSame([0, true], [$this->database->committed(), $this->onceInJob('1')]);
+
+		// MySQL's deadlock does end it, and the caller's next attempt must begin.
+		$attempts = 0;
+		$deadlock = function () use (&$attempts): void {
+			self::write();
+			if (++$attempts === 1) {
+				DB::unprepared('ROLLBACK');
+				throw new PDOException('Deadlock found when trying to get lock');
+			}
+		};
+		$job = fn () => DB::transaction(fn () => Fenced::once('2', $deadlock), attempts: 2);
+		$this->assertTrue($this->runSynchronously($job, [Fenced::writes('a')]));
+		$this->assertSame([2, 2, 0], [$attempts, $this->database->committed(), DB::transactionLevel()]);
 	}
 
 	public function testItThrowsWhereItCannotProtect(): void
