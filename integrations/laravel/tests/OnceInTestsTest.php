@@ -91,6 +91,23 @@ final class OnceInTestsTest extends ApplicationTestCase
 		$this->job('1', new Fenced('a'))->handle();
 	}
 
+	public function testAListenerWhoseMiddlewareNeedsItsEvent(): void
+	{
+		$listener = new class {
+			public function middleware(object $event): array
+			{
+				return [Fenced::writes('a')];
+			}
+
+			public function handle(): bool
+			{
+				return Fenced::once('1', fn () => null);
+			}
+		};
+		$this->expectException(CannotFenceException::class);
+		$listener->handle();
+	}
+
 	public function testOutsideOfTestsHandleNeedsItsMiddleware(): void
 	{
 		$this->app['env'] = 'local';
