@@ -1,0 +1,73 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Worker;
+
+use Composer\InstalledVersions;
+use RuntimeException;
+
+/**
+ * Runs the command-line tool for a console command.
+ *
+ * @internal
+ */
+final class ToolProcess
+{
+	/** Exit statuses: that of a console for bad usage, and EX_CONFIG of sysexits.h. */
+	private const INVALID = 2;
+	private const BAD_CONFIGURATION = 78;
+
+	private function __construct(private readonly string $program)
+	{
+	}
+
+	/** @throws RuntimeException if the tool cannot run here. Its code is the exit status for the command */
+	public static function find(): self
+	{
+		if (!function_exists('proc_open') || !function_exists('getenv')) {
+			throw new RuntimeException(
+				'The command-line tool needs proc_open and getenv: remove them from disable_functions, '
+					. 'or run vendor/bin/redislock',
+				self::BAD_CONFIGURATION,
+			);
+		}
+		// In a clone of redislock it is beside the packages.
+		$folders = [dirname(__DIR__, 3) . '/bin', ...explode(PATH_SEPARATOR, (string) getenv('PATH'))];
+		if (InstalledVersions::isInstalled('redislock/cli')) {
+			array_unshift($folders, InstalledVersions::getInstallPath('redislock/cli') . '/bin');
+		}
+		foreach ($folders as $folder) {
+			if (is_file("$folder/redislock")) {
+				return new self("$folder/redislock");
+			}
+		}
+		throw new RuntimeException(
+			'The command-line tool "redislock" is missing: composer require redislock/cli',
+			self::INVALID,
+		);
+	}
+
+	/**
+	 * @param array<string> $arguments
+	 * @param array<string, string> $environment added to that of this process
+	 * @return int the exit status of the tool
+	 */
+	public function run(array $arguments, #[\SensitiveParameter] array $environment): int
+	{
+		// Given by name, proc_open() drops a variable whose value is empty. But an empty prefix is a prefix.
+		$variables = [];
+		// @phpstan-ignore arguments.count, binaryOp.invalid (PHPStan sees the getenv() of tool/fallbacks.php)
+		foreach ($environment + getenv() as $name => $value) {
+			$variables[] = "$name=$value";
+		}
+		$command = [PHP_BINARY, $this->program, ...array_values($arguments)];
+		// @phpstan-ignore argument.type (PHP also takes a list)
+		$process = proc_open($command, [STDIN, STDOUT, STDERR], $pipes, null, $variables);
+		// Ctrl-C is meant for the tool, which may have a terminal to restore. It would inherit this if it came before.
+		if (function_exists('pcntl_signal')) {
+			pcntl_signal(SIGINT, SIG_IGN);
+		}
+		return $process === false ? self::INVALID : proc_close($process);
+	}
+}
