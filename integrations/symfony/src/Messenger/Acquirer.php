@@ -10,7 +10,8 @@ use RedisLock\LockProvider;
 use RedisLock\Mutex;
 use RedisLock\MutexFactory;
 use RedisLock\Symfony\LockName;
-use RedisLock\Symfony\Stalls;
+use RedisLock\Symfony\Timeouts;
+use RedisLock\Worker\Capabilities;
 use Symfony\Component\Messenger\Envelope;
 
 /**
@@ -46,8 +47,7 @@ final class Acquirer
 		($this->unreleased[$required->name] ?? null)?->release();
 		unset($this->unreleased[$required->name]);
 		$name = LockName::fit($required->name);
-		// The polyfill cannot renew a lease. It would make it that long, and a killed worker would keep the others out.
-		$renewFor = extension_loaded('redislock') ? $required->renewFor : 0.0;
+		$renewFor = Capabilities::renews() ? $required->renewFor : 0.0;
 		$mutex = $client instanceof LockProvider
 			? $client->lock($name, $required->ttl, renewFor: $renewFor, label: Holder::labelOf($envelope))
 			: $client->lock($name, $required->ttl, renewFor: $renewFor);
@@ -56,11 +56,11 @@ final class Acquirer
 		}
 		$token = $previous?->mutex->detach() ?? self::keptToken($client, $required, $envelope);
 		$fence = ($token === null ? null : self::takeOver($client, $mutex, $token))
-			?? Stalls::acquire($client, $mutex->acquire(...), $required->wait);
+			?? Timeouts::retry($client)->acquire(static fn (float $wait) => $mutex->acquire($wait), $required->wait);
 		if ($fence === null) {
 			return null;
 		}
-		$renewal = extension_loaded('redislock') ? null : new CheckpointRenewal($mutex, $required);
+		$renewal = Capabilities::renews() ? null : new CheckpointRenewal($mutex, $required);
 		$checked = $this->fenceIsCheckpoint && $required->renewFor > 0.0;
 		$lock = new MessageLock($required->name, $fence, $mutex, $renewal, $checked);
 		return new HeldLock($lock, $mutex, $required->ttl, $client, $required->minHold);
@@ -70,14 +70,15 @@ final class Acquirer
 	{
 		$kept = $envelope->last(KeptLockStamp::class);
 		$inspect = static fn (): array => $client->inspect(LockName::fit($required->name));
-		return $kept?->name === $required->name && Stalls::retry($client, $inspect)['fence'] === $kept->fence
+		return $kept?->name === $required->name && Timeouts::retry($client)->call($inspect)['fence'] === $kept->fence
 			? $kept->token
 			: null;
 	}
 
 	private static function takeOver(MutexFactory $client, Mutex $mutex, #[\SensitiveParameter] string $token): ?int
 	{
-		$fence = Stalls::retry($client, static fn (): ?int => $mutex->attach($token));
-		return $fence !== null && Stalls::retry($client, static fn (): bool => $mutex->renew()) ? $fence : null;
+		$retry = Timeouts::retry($client);
+		$fence = $retry->call(static fn (): ?int => $mutex->attach($token));
+		return $fence !== null && $retry->call(static fn (): bool => $mutex->renew()) ? $fence : null;
 	}
 }
