@@ -1,0 +1,167 @@
+<?php
+
+/*
+ * The table. Each row starts servers of its own, and returns their DSNs, a fault, and what ends the fault.
+ * The fault begins BEFORE a job takes its lock, or DURING the job, so that its release meets it.
+ */
+
+declare(strict_types=1);
+
+require_once __DIR__ . '/../../../tests/php/include/sentinel.inc';
+
+const BEFORE = 'before the job';
+const DURING = 'during the job';
+
+/** The call is repeated, the job runs once, nothing is reported, and the lock is free afterwards. */
+const WAITS = ['repeats' => true, 'runs' => 1, 'throws' => false, 'reported' => [], 'held' => false];
+
+/** The job gets a FailureException at once, and does not run. */
+const FAILS = ['repeats' => false, 'runs' => 0, 'throws' => true, 'reported' => [], 'held' => false];
+
+/** The job keeps its outcome. */
+const REPORTS_LOSS = ['repeats' => true, 'runs' => 1, 'throws' => false, 'reported' => ['lost'], 'held' => false];
+const GIVES_UP = ['repeats' => false, 'runs' => 1, 'throws' => false, 'reported' => ['not released']];
+
+/** @return array<string, array{string, Closure, array}> when, the set-up, and the decision */
+function failures(): array
+{
+	$rows = [
+		'an acquire meets a stall' => [BEFORE, stall(...), WAITS],
+		'a release meets a stall' => [DURING, stall(...), WAITS],
+		'an acquire is refused a connection' => [BEFORE, restart(...), FAILS],
+		'a release is refused a connection' => [DURING, restart(...), WAITS],
+		'a release is refused a connection, and the lock is gone afterwards' => [DURING, data_loss(...), REPORTS_LOSS],
+		'an acquire meets LOADING' => [BEFORE, loading(...), FAILS],
+		'a release meets LOADING' => [DURING, loading(...), WAITS],
+		'an acquire meets a demoted master' => [BEFORE, demotion(...), FAILS],
+		'a release meets a demoted master' => [DURING, demotion(...), WAITS],
+		'a release meets an error that does not pass' => [DURING, no_permission(...), GIVES_UP],
+	];
+	// The polyfill has neither Sentinel nor a quorum.
+	return $rows + (extension_loaded('redislock') ? [
+		'every sentinel is silent' => [BEFORE, silent_sentinel(...), WAITS],
+		'the sentinels replace a hung master' => [BEFORE, hung_master(...), WAITS],
+		'a node of a stalled quorum had not answered yet' => [BEFORE, pending_node(...), WAITS],
+		'a majority of a quorum is down' => [BEFORE, dead_majority(...), FAILS],
+	] : []);
+}
+
+function stall(): array
+{
+	$server = RedisServer::start(tcp: true);
+	return [$server->tcpDsn(), fn () => $server->signal('STOP'), $server->wake(...)];
+}
+
+function restart(): array
+{
+	$server = RedisServer::start(tcp: true);
+	$fault = function () use ($server) {
+		$server->connect()->must('SAVE');
+		$server->kill();
+	};
+	return [$server->tcpDsn(), $fault, $server->wake(...)];
+}
+
+/** No try may time out here, because an unanswered release may have released the lock. */
+function data_loss(): array
+{
+	$server = RedisServer::start(tcp: true);
+	return [$server->tcpDsn(path: '?timeout=30&connect_timeout=30'), $server->kill(...), $server->wake(...)];
+}
+
+/** The server would load for 100 s, and answers after each key. */
+function loading(): array
+{
+	$options = ['key-load-delay' => '20000', 'loading-process-events-interval-bytes' => '1024'];
+	$server = RedisServer::start($options + ['rdbcompression' => 'no'], tcp: true);
+	$fault = function () use ($server) {
+		$server->connect()->must('DEBUG', 'POPULATE', 5000, 'filler', 1024);
+		$server->connect()->must('SAVE');
+		$server->kill();
+		$server->boot(loading: true);
+	};
+	$end = function () use ($server) {
+		$server->connect()->must('CONFIG', 'SET', 'key-load-delay', 0);
+		wait_until(fn () => $server->connect()->must('DBSIZE') > 0, 'the server has loaded');
+	};
+	return [$server->tcpDsn(), $fault, $end];
+}
+
+/** Its new master is a reserved port without a server, so it keeps its data. */
+function demotion(): array
+{
+	$server = RedisServer::start(tcp: true);
+	$follow = fn (...$master) => fn () => $server->connect()->must('REPLICAOF', ...$master);
+	return [$server->tcpDsn(), $follow('127.0.0.1', free_port()), $follow('NO', 'ONE')];
+}
+
+function no_permission(): array
+{
+	$server = RedisServer::start(tcp: true);
+	$allow = fn ($rule) => fn () => $server->connect()->must('ACL', 'SETUSER', 'default', $rule);
+	return [$server->tcpDsn(), $allow('-@scripting'), $allow('+@scripting')];
+}
+
+function silent_sentinel(): array
+{
+	$master = RedisServer::start(tcp: true);
+	$sentinel = RedisServer::start(tcp: true, sentinel: true);
+	// One sentinel of a quorum of two never fails over.
+	$sentinel->connect()->must('SENTINEL', 'MONITOR', 'locks', '127.0.0.1', $master->port, 2);
+	// A server ends with its object, so this closure keeps both.
+	$end = fn () => [$master->wake(), $sentinel->wake()];
+	return [$sentinel->tcpDsn(path: '/0?sentinel=locks'), fn () => $sentinel->signal('STOP'), $end];
+}
+
+function hung_master(): array
+{
+	$watched = new Watched(downAfter: 600_000);
+	$master = $watched->master();
+	$end = function () use ($watched, $master) {
+		$port = (string) $watched->waitReplaced($master)->port;
+		foreach ($watched->sentinels as $sentinel) {
+			$named = fn () => $sentinel->connect()->must('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', Watched::NAME)[1];
+			wait_until(fn () => $named() === $port, 'each sentinel names the new master', 90.0);
+		}
+	};
+	return [$watched->dsn(), fn () => $master->signal('STOP'), $end];
+}
+
+/** One node is dead, and one accepts no connection in time. Then the third, which stalls, is not waited for. */
+function pending_node(): array
+{
+	$nodes = quorum(['tcp-backlog' => '4']);
+	$fault = function () use ($nodes) {
+		$nodes[0]->kill();
+		$nodes[1]->signal('STOP');
+		$nodes[2]->signal('STOP');
+		$isFull = fn () => !@stream_socket_client("tcp://127.0.0.1:{$nodes[1]->port}", timeout: 0.2);
+		wait_until($isFull, 'the backlog is full');
+	};
+	$dsns = array_map(fn ($node) => $node->tcpDsn(path: '?connect_timeout=0.6'), $nodes);
+	return [$dsns, $fault, fn () => [$nodes[1]->wake(), $nodes[2]->wake()]];
+}
+
+/** Two nodes lose their sockets. After a restart they would sit out for three minutes. */
+function dead_majority(): array
+{
+	$nodes = quorum();
+	$move = fn ($from, $to) => function () use ($nodes, $from, $to) {
+		foreach ([$nodes[0], $nodes[1]] as $node) {
+			rename($node->socket . $from, $node->socket . $to);
+		}
+	};
+	return [array_map(fn ($node) => $node->dsn(), $nodes), $move('', '.gone'), $move('.gone', '')];
+}
+
+function quorum(array $options = []): array
+{
+	$nodes = array_map(fn () => RedisServer::start($options, tcp: true), range(1, 3));
+	$dsns = array_map(fn ($node) => $node->dsn(), $nodes);
+	(new RedisLock\Client($dsns, PREFIX, 30.0, 30.0))->initializeQuorum();
+	// The job must not find these connections in the pool.
+	foreach ($nodes as $node) {
+		$node->connect()->must('CLIENT', 'KILL', 'TYPE', 'normal');
+	}
+	return $nodes;
+}
