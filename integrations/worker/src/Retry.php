@@ -123,13 +123,19 @@ final class Retry
 		return $this->call(static fn (bool $mayHaveRun): bool => $release() || ($mayHaveRun && $wasHeld));
 	}
 
+	/** For a lock that another object or process has acquired. It returns what release() does. */
+	public function releaseToken(MutexFactory $client, string $name, #[\SensitiveParameter] string $token): bool
+	{
+		return $this->release(static fn (): bool => $client->release($name, $token));
+	}
+
 	/** Goes by the holder's token. A forced release cannot be repeated: the second one could hit the next holder. */
 	public function forceRelease(MutexFactory $client, string $name): void
 	{
 		try {
 			$lock = $this->call(static fn (): array => $client->inspect($name));
 			if ($lock['token'] !== null) {
-				$this->release(static fn (): bool => $client->release($name, $lock['token']));
+				$this->releaseToken($client, $name, $lock['token']);
 				return;
 			}
 			if (!$lock['held'] && !isset($lock['nodes'])) {

@@ -1,8 +1,8 @@
 <?php
 
 /*
- * The table. Each row starts servers of its own, and returns their DSNs, a fault, and what ends the fault.
- * The fault begins BEFORE a job takes its lock, or DURING the job, so that its release meets it.
+ * The table. Each row starts servers of its own, and returns their DSNs, a fault, what ends the fault, and maybe a
+ * lease. The fault begins BEFORE a job takes its lock, or DURING the job, so that its release meets it.
  */
 
 declare(strict_types=1);
@@ -28,6 +28,7 @@ function failures(): array
 	$rows = [
 		'an acquire meets a stall' => [BEFORE, stall(...), WAITS],
 		'a release meets a stall' => [DURING, stall(...), WAITS],
+		'a release meets a stall that has outlasted the lease' => [DURING, long_stall(...), REPORTS_LOSS],
 		'an acquire is refused a connection' => [BEFORE, restart(...), FAILS],
 		'a release is refused a connection' => [DURING, restart(...), WAITS],
 		'a release is refused a connection, and the lock is gone afterwards' => [DURING, data_loss(...), REPORTS_LOSS],
@@ -50,6 +51,17 @@ function stall(): array
 {
 	$server = RedisServer::start(tcp: true);
 	return [$server->tcpDsn(), fn () => $server->signal('STOP'), $server->wake(...)];
+}
+
+/** The lease began or was renewed before the server stopped, so it is over after the sleep. */
+function long_stall(): array
+{
+	[$dsn, $stop, $end] = stall();
+	$fault = function () use ($stop) {
+		$stop();
+		sleep(5);
+	};
+	return [$dsn, $fault, $end, 4.0];
 }
 
 function restart(): array

@@ -21,10 +21,7 @@ use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 const PREFIX = 'table:';
 const NAME = 'job';
 
-/** The most that a quorum allows. */
-const LEASE = 120.0;
-
-function run_in_laravel(string|array $servers, Closure $work): array
+function run_in_laravel(string|array $servers, float $lease, Closure $work): array
 {
 	static $app, $reported;
 	if ($app === null) {
@@ -36,11 +33,11 @@ function run_in_laravel(string|array $servers, Closure $work): array
 	$reported = [];
 	$store = uniqid();
 	config(["cache.stores.$store" => ['driver' => 'redislock', 'servers' => $servers, 'prefix' => PREFIX]]);
-	(new Fenced(NAME))->onStore($store)->expireAfter(LEASE)->handle(new stdClass(), $work);
+	(new Fenced(NAME))->onStore($store)->expireAfter($lease)->interruptAfter(INF)->handle(new stdClass(), $work);
 	return $reported;
 }
 
-function run_in_symfony(string|array $servers, Closure $work): array
+function run_in_symfony(string|array $servers, float $lease, Closure $work): array
 {
 	$log = new class extends Psr\Log\AbstractLogger {
 		public array $reported = [];
@@ -54,7 +51,7 @@ function run_in_symfony(string|array $servers, Closure $work): array
 	};
 	$locking = new LockMiddleware(
 		ClientFactory::create($servers, PREFIX),
-		new Requirements(LEASE, 0.0),
+		new Requirements($lease, 0.0),
 		new KeptLocks(),
 		new Backoff(),
 		new ServiceLocator([]),

@@ -18,10 +18,13 @@ require __DIR__ . '/pause.inc';
 
 const ALLOWED_REPEATS = 5;
 
+/** The most that a quorum allows. */
+const LEASE = 120.0;
+
 function decide(Closure $framework, string $when, Closure $setUp, bool $shouldRepeat): array
 {
 	ini_restore('redislock.idle_timeout');
-	[$servers, $fault, $end] = $setUp();
+	[$servers, $fault, $end, $lease] = $setUp() + [3 => LEASE];
 	// Each call connects anew. On a pooled connection, phpredis cannot tell a refusal from a lost answer.
 	ini_set('redislock.idle_timeout', $_SERVER['REDISLOCK_IDLE_TIMEOUT'] = '0.001');
 	$decision = ['repeats' => false, 'runs' => 0, 'throws' => false, 'reported' => []];
@@ -42,7 +45,7 @@ function decide(Closure $framework, string $when, Closure $setUp, bool $shouldRe
 		$begin();
 	}
 	try {
-		$decision['reported'] = $framework($servers, function () use ($when, $begin, &$decision) {
+		$decision['reported'] = $framework($servers, $lease, function () use ($when, $begin, &$decision) {
 			$decision['runs']++;
 			if ($when === DURING) {
 				$begin();
