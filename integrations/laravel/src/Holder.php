@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
+use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Queue\Jobs\FakeJob;
 use Illuminate\Queue\Jobs\Job;
 use RedisLock\FailureException;
@@ -21,7 +22,19 @@ final class Holder
 	{
 		$queued = $job->job ?? null;
 		$payload = $queued instanceof Job && !$queued instanceof FakeJob ? $queued->payload() : [];
-		return rtrim(($payload['displayName'] ?? get_debug_type($job)) . ' ' . ($payload['uuid'] ?? ''));
+		// A label is cut to 200 bytes, and mayBe() needs the id.
+		$class = mb_strcut((string) ($payload['displayName'] ?? get_debug_type($job)), 0, 163);
+		return rtrim("$class " . ($payload['uuid'] ?? ''));
+	}
+
+	/** Whether a result of find() may be an earlier delivery of this job, which has not finished. */
+	public static function mayBe(object $job, string $holder): bool
+	{
+		$queued = $job->job ?? null;
+		$isReal = $queued instanceof Job && $queued instanceof JobContract && !$queued instanceof FakeJob;
+		return $isReal && (str_contains($holder, " {$queued->uuid()} (")
+			? !str_contains($holder, ', finished: ')
+			: $queued->attempts() > 1 && ($holder === 'unknown' || str_ends_with($holder, ' more')));
 	}
 
 	/** @return array{label?: string|null} to unpack into lock() or semaphore() */

@@ -69,7 +69,7 @@ check_burst($site, 'below maxWaiters', options(maxWaiters: 30));
 $held = $client->lock(session_lock($id = $files->visit()), 100.0);
 $held->acquire(30.0);
 $waiter = $files->send($id, 'add');
-wait_for_waiter($client, $id);
+wait_for_waiter($locks, $id);
 check(flock(fopen("$files->folder/sess_$id", 'r'), LOCK_EX | LOCK_NB), "a waiter holds no lock of the inner handler");
 $held->release();
 same('2', $files->reply($waiter)->body, 'and opens that handler again');
@@ -89,18 +89,33 @@ wait_until(fn () => !$client->inspect(session_lock($id))['held'], 'its exception
 contains('the disk is full', $finish()->body, 'and reaches the page');
 $site->errors();
 
-// What the manual warns of.
-$empty = $site->get(null, '')->cookie;
-check($site->get($empty, '')->cookie !== null, "with PHP's SessionHandler, strict mode replaces an empty session");
+// Empty sessions in strict mode.
+foreach (['phpredis' => $site, 'files' => $files] as $name => $each) {
+	same(null, $each->get($empty = $each->get(null, '')->cookie, '')->cookie, "$name: an empty session keeps its id");
+	[$finish] = $each->pause($empty, 'pause,login');
+	$waiter = $each->send($empty, 'add');
+	if ($name === 'files') {
+		$inode = fileinode("$each->folder/sess_$empty");
+		$waits = fn () => preg_match("/-> FLOCK .*:$inode /", file_get_contents('/proc/locks')) === 1;
+		wait_until($waits, 'a request waits for the file', 60.0);
+	} else {
+		wait_for_waiter($locks, $empty);
+	}
+	$finish();
+	same(null, $each->reply($waiter)->cookie, "$name: a request behind its login sends no cookie");
+	check($each->get($empty, '')->cookie !== null, "$name: and the old id stays dead");
+}
 $serialize = ['ini' => ['session.serialize_handler' => 'php_serialize']];
-same(null, $site->get($site->get(null, '', $serialize)->cookie, '', $serialize)->cookie, 'but not with php_serialize');
+same(null, $site->get($site->get(null, '', $serialize)->cookie, '', $serialize)->cookie, 'also with php_serialize');
+
+// What the manual warns of.
 same('1 closed', $site->get(null, 'add,destructor')->body, 'the session is saved before destructors run');
 
 // A request that waits behind another.
 foreach (['login' => '1', 'logout' => '1', 'clear' => '0'] as $step => $seen) {
 	[$finish] = $site->pause($id = $site->visit(), "pause,$step");
 	$waiter = $site->send($id, 'add');
-	wait_for_waiter($client, $id);
+	wait_for_waiter($locks, $id);
 	$first = $finish();
 	$reply = $site->reply($waiter);
 	same([(string) ($seen + 1), null], [$reply->body, $reply->cookie], "behind a $step: the data, and no cookie");
@@ -108,7 +123,7 @@ foreach (['login' => '1', 'logout' => '1', 'clear' => '0'] as $step => $seen) {
 }
 [$finish] = $site->pause($id = $site->visit(), 'add,pause');
 $reader = $site->send($id, '', ['peek' => 1]);
-wait_for_waiter($client, $id);
+wait_for_waiter($locks, $id);
 same('2', $site->get($site->visit(), 'add')->body, 'another user does not wait');
 $finish();
 same('2', $site->reply($reader)->body, 'read_and_close waits for the writer');
@@ -161,7 +176,7 @@ foreach (['logout', 'login'] as $step) {
 	$client->forceRelease(session_lock($id));
 	[$finishLater] = $site->pause($id, 'add,pause');
 	$go();
-	wait_for_waiter($client, $id);
+	wait_for_waiter($locks, $id);
 	$finishLater();
 	contains('LostException: The session was destroyed', $finish()->body, "a $step without the lock says so");
 	same('0', $site->get($id, '')->body, 'and counts, although another request had the session open');
@@ -199,7 +214,7 @@ $id = $site->visit();
 $redis->must('FLUSHALL');
 [$finish] = $site->pause($id, 'pause,login', ['defaults' => 1]);
 $waiter = $site->send($id, 'add', ['defaults' => 1]);
-wait_for_waiter($client, $id);
+wait_for_waiter($locks, $id);
 $id = $finish()->cookie;
 $site->reply($waiter);
 $keys = $redis->must('KEYS', '*');
