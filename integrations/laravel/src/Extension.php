@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
+use RedisLock\Worker\Host;
 use RuntimeException;
 
 /**

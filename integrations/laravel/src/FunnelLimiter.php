@@ -7,10 +7,10 @@ use Illuminate\Cache\Limiters\ConcurrencyLimiter;
 use Illuminate\Cache\Limiters\LimiterTimeoutException;
 use InvalidArgumentException;
 use RedisLock\Laravel\Loss\Checkpoints;
-use RedisLock\Laravel\Loss\Uninterrupted;
 use RedisLock\Mutex;
 use RedisLock\RedisLockException;
 use RedisLock\Semaphore;
+use RedisLock\Worker\Uninterrupted;
 use ValueError;
 
 /**

@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony;
 
 use Closure;
+use RedisLock\Worker\Uninterrupted;
 use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\Lock;
 use Symfony\Component\Semaphore\Key as SemaphoreKey;
