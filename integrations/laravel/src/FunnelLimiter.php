@@ -63,7 +63,7 @@ final class FunnelLimiter extends ConcurrencyLimiter
 					throw new LimiterTimeoutException("\"$this->name\": no place became free in $timeout seconds");
 				}
 				usleep((int) min(max($sleep, 0) * 1e3, $left * 1e6));
-				(new Stalls($this->locks))->call(static fn () => $permit?->renew());
+				$this->locks->retry()->call(static fn () => $permit?->renew());
 			}
 			Checkpoints::reach();
 			return $callback === null ? true : $callback();
@@ -97,13 +97,14 @@ final class FunnelLimiter extends ConcurrencyLimiter
 	private function take(Mutex $mutex, float $wait): bool
 	{
 		app(LiveLocks::class)->addFunnel($mutex);
-		return (new Stalls($this->locks))->acquire(static fn (float $wait) => $mutex->acquire($wait), $wait) !== null;
+		return $this->locks->retry()->acquire(static fn (float $wait) => $mutex->acquire($wait), $wait) !== null;
 	}
 
 	private function leave(?Mutex $mutex): void
 	{
 		try {
-			(new Stalls($this->locks, true))->call(fn () => $mutex?->release(confirm: $this->locks->confirmsRelease()));
+			$release = fn () => $mutex?->release(confirm: $this->locks->confirmsRelease());
+			$this->locks->retry(afterWork: true)->call($release);
 		} catch (RedisLockException $problem) {
 			// The callback's result matters more, and the lease will expire.
 			report($problem);

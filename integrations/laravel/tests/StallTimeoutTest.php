@@ -8,7 +8,6 @@ use App\Jobs\StallingJob;
 use Illuminate\Support\Facades\DB;
 use PHPUnit\Framework\Attributes\Group;
 use RedisLock\ConnectionException;
-use RedisLock\Laravel\Stalls;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 use RedisServer;
@@ -60,7 +59,7 @@ final class StallTimeoutTest extends QueueTestCase
 		pcntl_signal(SIGALRM, SIG_IGN);
 		pcntl_alarm(6);
 		try {
-			$result = (new Stalls($this->store(), afterWork: true))->call(function () use (&$calls) {
+			$result = $this->store()->retry(afterWork: true)->call(function () use (&$calls) {
 				return ++$calls < 3 ? throw new ConnectionException('Connection refused') : 'released';
 			});
 			$this->assertSame('released', $result);
