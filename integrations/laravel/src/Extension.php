@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
+use RedisLock\Worker\Capabilities;
 use RedisLock\Worker\Host;
 use RuntimeException;
 
@@ -30,14 +31,13 @@ final class Extension
 	/** Whether a lease can renew itself: redislock/polyfill would make it as long as all the renewals together. */
 	public static function renews(): bool
 	{
-		// Version 1.0.0 of the extension cannot renew with a login callable.
-		return extension_loaded('redislock') && (phpversion('redislock') !== '1.0.0' || config('redislock.login') === null);
+		return Capabilities::renews(withLogin: config('redislock.login') !== null);
 	}
 
 	/** @throws RuntimeException if this PHP has not loaded the extension */
 	public static function need(): void
 	{
-		if (!class_exists(\RedisLock::class)) {
+		if (!Capabilities::hasLocks()) {
 			throw new RuntimeException(sprintf(
 				'Locks need the PHP extension "redislock", and this PHP (%s %s, %s) has not loaded it. Install it as docs/install.md of redislock says, and add "extension=redislock" to the configuration of this PHP. Where no extension can be installed: composer require redislock/polyfill. If "php --ri redislock" finds it, restart PHP-FPM and the workers',
 				PHP_SAPI,

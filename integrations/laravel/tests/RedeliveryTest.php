@@ -13,7 +13,7 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
 use RedisLock\Laravel\Fenced;
-use RedisLock\Laravel\Holder;
+use RedisLock\Laravel\JobLabel;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 
 /** dontRelease() drops a duplicate, but not a job that meets the lock of its own earlier delivery. */
@@ -70,7 +70,7 @@ final class RedeliveryTest extends QueueTestCase
 		Queue::pushRaw(json_encode($payload));
 		$job->job = Queue::pop();
 		$client = app(Client::class);
-		$label = ['unknown' => false, 'another' => 'Export 17'][$holder] ?? Holder::labelOf($job);
+		$label = ['unknown' => false, 'another' => 'Export 17'][$holder] ?? JobLabel::of($job);
 		$locks = [$client->lock('a', 1000, label: $label)];
 		if ($holder === 'itself, second permit') {
 			$fenced->atMost(2);

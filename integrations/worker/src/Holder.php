@@ -25,7 +25,7 @@ final class Holder implements Stringable
 		private readonly string $host,
 		private readonly int $since,
 		public readonly bool $isFinished,
-		private readonly int $others,
+		public readonly int $others,
 	) {
 	}
 

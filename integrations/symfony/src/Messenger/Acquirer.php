@@ -49,7 +49,7 @@ final class Acquirer
 		$name = LockName::fit($required->name);
 		$renewFor = Capabilities::renews() ? $required->renewFor : 0.0;
 		$mutex = $client instanceof LockProvider
-			? $client->lock($name, $required->ttl, renewFor: $renewFor, label: Holder::labelOf($envelope))
+			? $client->lock($name, $required->ttl, renewFor: $renewFor, label: MessageLabel::of($envelope))
 			: $client->lock($name, $required->ttl, renewFor: $renewFor);
 		if ($required->minHold > 0.0 && !$mutex instanceof GuardedMutex) {
 			throw new LogicException('minHold needs a GuardedMutex: version 1.1 of the extension or the polyfill.');

@@ -8,6 +8,7 @@ use Closure;
 use Psr\Log\LoggerInterface;
 use RedisLock\MutexFactory;
 use RedisLock\Symfony\LockName;
+use RedisLock\Worker\Holder;
 use Symfony\Component\Lock\LockFactory;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
@@ -36,18 +37,22 @@ final class Contention
 	public function resolve(Dispatch $dispatch, Requirement $required, Envelope $envelope): Envelope
 	{
 		$holder = $this->logger === null && !$required->dropIfHeld
-			? 'unknown'
+			? null
 			: Holder::find(($this->client)(), LockName::fit($required->name));
-		$context = ['class' => $envelope->getMessage()::class, 'lock' => $required->name, 'holder' => $holder];
+		$context = [
+			'class' => $envelope->getMessage()::class,
+			'lock' => $required->name,
+			'holder' => (string) ($holder ?? 'unknown'),
+		];
 		// A sync:// transport would handle it again at once, deeper and deeper.
 		$canRequeue = $envelope->last(ReceivedStamp::class) !== null
 			&& $envelope->last(ConsumedByWorkerStamp::class) !== null;
-		if ($required->dropIfHeld && !($canRequeue && Holder::mayBe($envelope, $holder))) {
+		if ($required->dropIfHeld && !($canRequeue && MessageLabel::mayBe($envelope, $holder))) {
 			$this->logger?->info(
 				'Message {class}: lock "{lock}" is held by somebody else, dropped. Holder: {holder}.',
 				$context,
 			);
-			return Holder::unmark($envelope);
+			return MessageLabel::unmark($envelope);
 		}
 		if (!$canRequeue) {
 			$this->logger?->info(

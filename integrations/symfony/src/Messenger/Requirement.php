@@ -5,6 +5,7 @@ namespace RedisLock\Symfony\Messenger;
 
 use LogicException;
 use RedisLock;
+use RedisLock\Worker\Capabilities;
 
 /**
  * The lock that one message needs.
@@ -32,7 +33,7 @@ final class Requirement
 		if ($name === '') {
 			throw new LogicException('The name of a lock is not empty.');
 		}
-		if (!class_exists(\RedisLock::class)) {
+		if (!Capabilities::hasLocks()) {
 			// Sending a message takes no lock. The worker needs the extension, and it checks the limits.
 			return;
 		}

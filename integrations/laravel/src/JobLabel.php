@@ -1,0 +1,41 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel;
+
+use Illuminate\Contracts\Queue\Job as JobContract;
+use Illuminate\Queue\Jobs\FakeJob;
+use Illuminate\Queue\Jobs\Job;
+use RedisLock\Worker\Holder;
+
+/**
+ * Names a job in the holder details of its lock, and recognizes it there.
+ *
+ * @internal
+ */
+final class JobLabel
+{
+	/** The job's class, and the id that failed_jobs and queue:retry use. */
+	public static function of(object $job): string
+	{
+		$queued = $job->job ?? null;
+		$payload = $queued instanceof Job && !$queued instanceof FakeJob ? $queued->payload() : [];
+		// A label is cut to 200 bytes, and mayBe() needs the id.
+		$class = mb_strcut((string) ($payload['displayName'] ?? get_debug_type($job)), 0, 163);
+		return rtrim("$class " . ($payload['uuid'] ?? ''));
+	}
+
+	/** Whether the holder may be an earlier delivery of this job, which has not finished. Null: it is unknown. */
+	public static function mayBe(object $job, ?Holder $holder): bool
+	{
+		$queued = $job->job ?? null;
+		if (!$queued instanceof Job || !$queued instanceof JobContract || $queued instanceof FakeJob) {
+			return false;
+		}
+		if ($holder !== null && str_ends_with($holder->label, " {$queued->uuid()}")) {
+			return !$holder->isFinished;
+		}
+		return $queued->attempts() > 1 && ($holder === null || $holder->others > 0);
+	}
+}
