@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony;
+namespace RedisLock\Worker;
 
 /**
  * Functions that shared hosts put in disable_functions. A lock must work without them.
