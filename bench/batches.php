@@ -81,7 +81,9 @@ function measure_sets(): void
 	foreach ($deployments as $name => $servers) {
 		[$network, $dsn, $all] = behind_network($servers, $name === 'cluster');
 		$client = new RedisLock\Client($name === 'quorum' ? $all : $dsn, 'bench:', timeout: 10.0);
-		$name !== 'quorum' || $client->initializeQuorum();
+		if ($name === 'quorum') {
+			$client->initializeQuorum();
+		}
 		foreach ([10, 100] as $count) {
 			$set = $client->locks(array_map(static fn (int $i): string => "job-$i", range(1, $count)));
 			// The first pass connects. In the second, writes that leave together arrive before any answer does.
@@ -89,7 +91,9 @@ function measure_sets(): void
 				$network->ask($delay);
 				$row = [$name, (string) $count];
 				foreach ([$set->acquire(...), $set->renew(...), $set->release(...)] as $call) {
-					$call() ?: throw new LogicException('the set was not free');
+					if (!$call()) {
+						throw new LogicException('the set was not free');
+					}
 					// A quorum returns with the majority. The last answer must not count for the next call.
 					usleep(intdiv(4 * $delay, 1000));
 					$row[] = (string) $network->ask('count')[1];

@@ -56,7 +56,9 @@ function measure_queue_growth(): void
 			$lock->run('permit_poke', $lock->acquire('new', [1, 1], true)[2], 1, 1);
 			$lock->run('permit_release', 'holder', 1, 1);
 			$fence = $lock->acquire('holder', [1, 1], true, $tickets[$length][$turn]);
-			is_string($fence) || throw new RuntimeException('the head of the queue was refused');
+			if (!is_string($fence)) {
+				throw new RuntimeException('the head of the queue was refused');
+			}
 			$times[$length][] = (int) explode('usec=', $lock->redis->info('commandstats')['cmdstat_evalsha'])[1];
 		}
 	}

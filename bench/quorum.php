@@ -47,7 +47,9 @@ foreach ($free as $what => $lock) {
 	$times = [];
 	for ($i = 0; $i < 9; $i++) {
 		$begin = hrtime(true);
-		$lock->acquire(30.0) && $lock->release() || throw new RuntimeException("The $what is not free");
+		if (!$lock->acquire(30.0) || !$lock->release()) {
+			throw new RuntimeException("The $what is not free");
+		}
 		$times[] = (hrtime(true) - $begin) / 1e6;
 	}
 	sort($times);

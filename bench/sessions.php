@@ -50,7 +50,9 @@ function session_burst(Fpm $fpm, array $query, ?RedisServer $monitored = null): 
 	$saved = 0;
 	while ($ready = $open) {
 		$none = null;
-		stream_select($ready, $none, $none, 120) ?: throw new RuntimeException('no response');
+		if (!stream_select($ready, $none, $none, 120)) {
+			throw new RuntimeException('no response');
+		}
 		foreach ($ready as $i => $request) {
 			$saved += (int) is_numeric($fpm->answer($request));
 			$seconds[] = (hrtime(true) - $began[$i]) / 1e9;

@@ -10,7 +10,9 @@ final class Host
 	public static function need(string $command, string ...$functions): void
 	{
 		$missing = array_filter($functions, fn (string $name): bool => !function_exists($name));
-		$missing === [] || throw new Stop("$command needs " . self::remedy(...$missing), ExitCode::CONFIG);
+		if ($missing !== []) {
+			throw new Stop("$command needs " . self::remedy(...$missing), ExitCode::CONFIG);
+		}
 	}
 
 	/** @throws Stop if PHP has thrown this error for lack of a function */

@@ -34,7 +34,9 @@ final class OldExtension
 			if ($folder !== '' && str_contains((string) @file_get_contents("$folder/redislock"), __NAMESPACE__)) {
 				putenv('REDISLOCK_TOOL_PATH=' . PATH_SEPARATOR . implode(PATH_SEPARATOR, $folders));
 				$line = ["$folder/redislock", ...$arguments];
-				function_exists('pcntl_exec') && pcntl_exec(PHP_BINARY, $line);
+				if (function_exists('pcntl_exec')) {
+					pcntl_exec(PHP_BINARY, $line);
+				}
 				$process = proc_open([PHP_BINARY, ...$line], [STDIN, STDOUT, STDERR], $pipes);
 				return $process === false ? ExitCode::OS : proc_close($process);
 			}

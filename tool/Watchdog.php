@@ -22,7 +22,9 @@ final class Watchdog
 				self::vanish();
 			}
 		}
-		fgets($this->socket) === "ready\n" || throw new Stop('cannot start the watchdog process', ExitCode::OS);
+		if (fgets($this->socket) !== "ready\n") {
+			throw new Stop('cannot start the watchdog process', ExitCode::OS);
+		}
 	}
 
 	/**
@@ -34,7 +36,9 @@ final class Watchdog
 		$pair = @stream_socket_pair(STREAM_PF_UNIX, STREAM_SOCK_STREAM, 0)
 			?: throw new Stop('cannot fork: too few file descriptors (see ulimit -n)', ExitCode::OS);
 		$pid = @pcntl_fork();
-		$pid >= 0 || throw new Stop('cannot fork: ' . pcntl_strerror(pcntl_get_last_error()), ExitCode::OS);
+		if ($pid < 0) {
+			throw new Stop('cannot fork: ' . pcntl_strerror(pcntl_get_last_error()), ExitCode::OS);
+		}
 		$socket = $pair[$pid === 0 ? 0 : 1];
 		stream_set_timeout($socket, -1);
 		return [$pid, $socket];
@@ -52,7 +56,9 @@ final class Watchdog
 		// Kept open, so that no connection gets these descriptors.
 		static $nothing = [];
 		foreach ([STDIN, STDOUT, STDERR] as $stream) {
-			is_resource($stream) && fclose($stream);
+			if (is_resource($stream)) {
+				fclose($stream);
+			}
 			$nothing[] = @fopen('/dev/null', 'r+');
 		}
 	}

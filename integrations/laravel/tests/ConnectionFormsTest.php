@@ -46,7 +46,9 @@ final class ConnectionFormsTest extends ApplicationTestCase
 			self::$servers[$name] = RedisServer::start($ports + $tls + $more + ['tls-auth-clients' => 'optional']);
 			$redis = self::$servers[$name]->connect();
 			$redis->must('ACL', 'SETUSER', 'app', 'on', '>p@ss', '>123', '~*', '&*', '+@all');
-			$more === [] || $redis->must('CLUSTER', 'ADDSLOTS', ...range(0, 16383));
+			if ($more !== []) {
+				$redis->must('CLUSTER', 'ADDSLOTS', ...range(0, 16383));
+			}
 		}
 		self::$servers['sentinel'] = RedisServer::start([], tcp: true, sentinel: true);
 		self::$servers['sentinel']->connect()
@@ -273,7 +275,9 @@ final class ConnectionFormsTest extends ApplicationTestCase
 			$clients = self::clientsOf($redis, $store === 'stock' ? 'set' : 'eval');
 			if ($clients !== [] && $redis->info('keyspace') !== []) {
 				['laddr' => $port, 'user' => $user, 'db' => $database] = $clients[max(array_keys($clients))];
-				$name === 'server' && $redis->must('SELECT', $database);
+				if ($name === 'server') {
+					$redis->must('SELECT', $database);
+				}
 				$seen[] = "$port $user $database " . implode(' ', $redis->must('KEYS', '*:a'));
 			}
 		}

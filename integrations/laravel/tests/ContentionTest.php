@@ -97,7 +97,9 @@ final class ContentionTest extends QueueTestCase
 	public function testThreeStartsOneRun($limit): void
 	{
 		$fenced = (new Fenced('a'))->holdAtLeast(3600)->dontRelease();
-		$limit === null || $fenced->atMost($limit);
+		if ($limit !== null) {
+			$fenced->atMost($limit);
+		}
 		foreach ([['throw x'], ['fail'], ['release 600'], [], [], []] as $id => $steps) {
 			dispatch((new PlainJob("$id", [$steps]))->through([$fenced]));
 		}

@@ -28,7 +28,9 @@ final class FenceUnnoticedTest extends DatabaseTestCase
 	{
 		$this->useDatabase($kind);
 		$pg = $kind === 'pgsql';
-		$pg || DB::unprepared('CREATE PROCEDURE nothing() DO 0');
+		if (!$pg) {
+			DB::unprepared('CREATE PROCEDURE nothing() DO 0');
+		}
 		$openings = $pg
 			? ['LOCK TABLE notes IN SHARE MODE', "SET LOCAL lock_timeout = '9s'", 'SAVEPOINT a', 'SELECT 1']
 			: ['CREATE TEMPORARY TABLE IF NOT EXISTS t (a INT)', 'DO 0', 'CALL nothing()', 'DELETE FROM notes'];

@@ -64,10 +64,18 @@ final class StallTest extends ApplicationTestCase
 			$this->assertSame(['what' => 'ready'], $this->hear());
 		}
 		$redis = $this->server->connect();
-		$fault === 'SIGSTOP' ? $this->server->signal('STOP') : $redis->must('CLIENT', 'PAUSE', '99000', 'WRITE');
+		if ($fault === 'SIGSTOP') {
+			$this->server->signal('STOP');
+		} else {
+			$redis->must('CLIENT', 'PAUSE', '99000', 'WRITE');
+		}
 		$this->redis(3)->rPush("$this->id:stalled", ...range(1, $count));
 		sleep($seconds);
-		$fault === 'SIGSTOP' ? $this->server->signal('CONT') : $redis->must('CLIENT', 'UNPAUSE');
+		if ($fault === 'SIGSTOP') {
+			$this->server->signal('CONT');
+		} else {
+			$redis->must('CLIENT', 'UNPAUSE');
+		}
 		$this->redis(3)->rPush("$this->id:continued", ...range(1, $count));
 
 		$outcomes = collect()->times($count, fn () => $this->hear());

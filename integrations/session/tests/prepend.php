@@ -3,7 +3,9 @@
 declare(strict_types=1);
 
 require __DIR__ . '/site.inc';
-extension_loaded('redislock') || require __DIR__ . '/polyfill.inc';
+if (!extension_loaded('redislock')) {
+	require __DIR__ . '/polyfill.inc';
+}
 
 /** The requests of one visitor. "old" sends the visitor's first id again, and "unknown" an id that nobody has issued. */
 const PROGRAMS = [

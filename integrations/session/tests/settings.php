@@ -5,7 +5,9 @@ declare(strict_types=1);
 require __DIR__ . '/site.inc';
 require __DIR__ . '/../../../tests/php/include/cluster.inc';
 require __DIR__ . '/../../../tests/php/include/sentinel.inc';
-extension_loaded('redislock') || require __DIR__ . '/polyfill.inc';
+if (!extension_loaded('redislock')) {
+	require __DIR__ . '/polyfill.inc';
+}
 
 const DAY = 86400.0;
 const SETTINGS = [

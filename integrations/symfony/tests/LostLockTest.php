@@ -204,7 +204,9 @@ final class LostLockTest extends TestCase
 		$handler = function ($message, $lock) use ($client, &$reached) {
 			$client->forceRelease('by hand');
 			// The polyfill has no thread to find out. Its lease would simply run out.
-			extension_loaded('redislock') || $lock->renew();
+			if (!extension_loaded('redislock')) {
+				$lock->renew();
+			}
 			Eventually::true('the loss is known', fn () => !$lock->isHeld());
 			usleep(1_200_000);
 			$reached[] = 'the checkpoint';

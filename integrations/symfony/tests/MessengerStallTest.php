@@ -133,20 +133,28 @@ final class MessengerStallTest extends TestCase
 		};
 		$app->get('event_dispatcher')->addListener(WorkerMessageFailedEvent::class, $count);
 		$handler = static function ($held = null) use (&$runs, $moment, $time, $stall): void {
-			$runs++ === 0 && $moment !== 'before' && $stall();
+			if ($runs++ === 0 && $moment !== 'before') {
+				$stall();
+			}
 			for ($end = microtime(true) + ($moment === 'during' ? $time + 1 : 0); microtime(true) < $end;) {
 				usleep(100_000);
 				$held?->checkpoint();
 			}
 		};
-		$lock === 'redislock'
-			? $app->queue($handler, new LockStamp('a'))
-			: $app->queue(static function () use ($redis, $handler): void {
+		if ($lock === 'redislock') {
+			$app->queue($handler, new LockStamp('a'));
+		} else {
+			$app->queue(static function () use ($redis, $handler): void {
 				$lock = (new LockFactory(new RedisStore($redis->predis())))->createLock('a', 30.0);
-				$lock->acquire() && $handler();
+				if ($lock->acquire()) {
+					$handler();
+				}
 				$lock->release();
 			});
-		$moment === 'before' && $stall();
+		}
+		if ($moment === 'before') {
+			$stall();
+		}
 		$app->work();
 		// A write waits for the end of the stall.
 		$redis->command('DEL', 'nothing');

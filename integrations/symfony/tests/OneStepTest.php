@@ -66,7 +66,11 @@ final class OneStepTest extends TestCase
 			: $factory->createLock('other');
 		$this->interruptRepeatedly(function () use ($make, $kind): void {
 			$lock = $make();
-			$kind === 'shared lock' ? $lock->acquireRead() : $lock->acquire();
+			if ($kind === 'shared lock') {
+				$lock->acquireRead();
+			} else {
+				$lock->acquire();
+			}
 			$lock->refresh();
 			$lock->release();
 		}, fn () => $make()->acquire());

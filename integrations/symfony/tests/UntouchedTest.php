@@ -123,7 +123,9 @@ final class UntouchedTest extends TestCase
 		$handler->method('handle')->willReturnCallback(
 			fn () => $fails ? throw new UnrecoverableMessageHandlingException() : $envelope,
 		);
-		$fails && $this->expectException(UnrecoverableMessageHandlingException::class);
+		if ($fails) {
+			$this->expectException(UnrecoverableMessageHandlingException::class);
+		}
 		$held = new HeldLock(new MessageLock('task', 1, $mutex), $mutex, 1.0);
 		$guard = new HandlerGuard(new Connections(), $retirement, 1.0);
 		$this->assertSame($envelope, $guard->run($held, $envelope, new StackMiddleware($handler)));

@@ -32,7 +32,9 @@ function retention(...$arguments): float
 
 foreach ($table['accepted'] as [$text, $seconds]) {
 	set('fence_retention', $text);
-	$seconds < 30 || same($seconds, retention(), 'fence_retention = ' . json_encode($text));
+	if ($seconds >= 30) {
+		same($seconds, retention(), 'fence_retention = ' . json_encode($text));
+	}
 	foreach (['timeout', 'connect_timeout'] as $name) {
 		$dsn = fn () => new RedisLock\Client(shared_dsn() . "?$name=" . rawurlencode($text));
 		if ($seconds > 3600) {

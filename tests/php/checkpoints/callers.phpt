@@ -19,13 +19,17 @@ $hooks = [
 foreach ($hooks as $name => $call) {
 	[$lock, $finished] = [hold(), false];
 	$hook = function () use ($lock, &$finished) {
-		$finished || lose_job($lock);
+		if (!$finished) {
+			lose_job($lock);
+		}
 		$finished = true;
 		return '';
 	};
 	stops(fn () => $lock->guard(fn () => [$call($hook), idle(15000)]));
 	set_error_handler(null);
-	ob_get_level() > 0 && ob_end_clean();
+	if (ob_get_level() > 0) {
+		ob_end_clean();
+	}
 	same([true, true], [$finished, $lock->wasInterrupted()], "$name: it finishes, and then the job is interrupted");
 }
 

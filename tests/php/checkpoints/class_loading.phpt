@@ -14,7 +14,9 @@ use RedisLock\LostException;
 require __DIR__ . '/lost.inc';
 
 spl_autoload_register(function (string $class) {
-	$class === 'Document' || lose_job($GLOBALS['lock']);
+	if ($class !== 'Document') {
+		lose_job($GLOBALS['lock']);
+	}
 	eval($class === 'Document' ? 'class Document {}' : "class $class extends Document {}");
 });
 // A missing tentative return type is a deprecation, which PHP reports while it links the class.

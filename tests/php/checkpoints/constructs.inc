@@ -131,16 +131,22 @@ function compute_and_lose(int $rounds): array
 		$job = function (int $fence, RedisLock $lock) use ($construct, $expected, $name, &$seen) {
 			take_away($lock->name);
 			for ($n = 0, $end = hrtime(true) + 25e6; $lock->isHeld() || hrtime(true) < $end; $n = ($n + 1) % 16) {
-				$construct($n) === $expected[$n] || $seen['wrong'][$name] = true;
+				if ($construct($n) !== $expected[$n]) {
+					$seen['wrong'][$name] = true;
+				}
 			}
 			$lock->assertHeld();
 			$seen['not stopped'][] = $name;
 		};
 		for ($round = 0; $round < $rounds; $round++) {
 			$lock = $client->lock(uniqid('job', true), 0.03, renewFor: 600.0);
-			stops(fn () => $lock->synchronized($job, 30.0)) || $seen['not stopped'][] = $name;
+			if (!stops(fn () => $lock->synchronized($job, 30.0))) {
+				$seen['not stopped'][] = $name;
+			}
 			$seen['interrupted'] += (int) $lock->wasInterrupted();
-			array_map($construct, range(0, 15)) === $expected || $seen['wrong']["after $name"] = true;
+			if (array_map($construct, range(0, 15)) !== $expected) {
+				$seen['wrong']["after $name"] = true;
+			}
 		}
 	}
 	return $seen;

@@ -15,7 +15,11 @@ function hold(string $kind = 'lock', float $ttl = 1.5): RedisLock\GuardedMutex|R
 		'semaphore' => client()->semaphore('job', 2, $ttl, renewFor: 600.0),
 		'set' => client()->locks(['first', 'job', 'last'], $ttl, renewFor: 600.0),
 	};
-	$kind === 'reader' ? $lock->acquireRead(30.0) : $lock->acquire(30.0);
+	if ($kind === 'reader') {
+		$lock->acquireRead(30.0);
+	} else {
+		$lock->acquire(30.0);
+	}
 	return $lock;
 }
 

@@ -60,7 +60,11 @@ foreach (['lock', 'set', 'reader', 'semaphore'] as $kind) {
 	[$holder, $acquire] = kinds($limited, "limited-$kind", 'import')[$kind];
 	same([true, true], [$acquire() !== null, $holder->renew(90.0)], "$kind: held without the optional keys");
 	same(null, $client->lock("limited-$kind")->acquire(), "$kind: and excludes others");
-	$kind === 'set' ? $holder->release() : $holder->release(confirm: false);
+	if ($kind === 'set') {
+		$holder->release();
+	} else {
+		$holder->release(confirm: false);
+	}
 	wait_until(fn () => !$client->inspect("limited-$kind")['held'], "$kind: a release whose answer is not read works");
 }
 done();

@@ -18,7 +18,9 @@ $guarded = RedisServer::start(['requirepass' => 'other']);
 $table = '';
 $serveTable = function (FaultProxy $proxy) use (&$table): void {
 	$proxy->clear();
-	redis_is_before('7.0') && $proxy->onReply('CLUSTER', 'replace', times: 0, bytes: $table, optional: true);
+	if (redis_is_before('7.0')) {
+		$proxy->onReply('CLUSTER', 'replace', times: 0, bytes: $table, optional: true);
+	}
 };
 $proxy = function (RedisServer $node) use ($stranger, $serveTable): FaultProxy {
 	$proxy = FaultProxy::before($stranger, tcp: true);

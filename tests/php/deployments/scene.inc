@@ -81,7 +81,11 @@ final class Scene
 	{
 		$victim = $this->deployment->victim();
 		if ($this->outage) {
-			$this->incident === 'kill' ? $victim->kill() : $victim->signal('STOP');
+			if ($this->incident === 'kill') {
+				$victim->kill();
+			} else {
+				$victim->signal('STOP');
+			}
 		}
 		$this->oldWorkers['a worker started meanwhile'] = $this->start('probe', $this->deployment->tags, true);
 		sleep($this->outage ? (int) $this->ttl + 1 : 0);

@@ -43,7 +43,9 @@ same(['fence order'], $rules($hold(2, 1, 2, 1), $hold(1, 3, 4, 1)), 'and a fence
 $library = "$scratch->dir/names.so";
 $files = escapeshellarg($library) . ' ' . escapeshellarg(__DIR__ . '/names.c');
 passthru("env -u LD_PRELOAD cc -shared -fPIC -o $files -ldl", $status);
-$status === 0 || throw new RuntimeException('cannot compile names.c');
+if ($status !== 0) {
+	throw new RuntimeException('cannot compile names.c');
+}
 putenv('LD_PRELOAD=' . trim(getenv('LD_PRELOAD') . " $library"));
 
 $code = 'require ' . var_export(__DIR__ . '/scene.inc', true) . ';' . <<<'PHP'

@@ -66,7 +66,9 @@ final class Hold
 	public function keep(): bool
 	{
 		try {
-			str_ends_with($this->cell, '/plain') && $this->lock->renew();
+			if (str_ends_with($this->cell, '/plain')) {
+				$this->lock->renew();
+			}
 		} catch (FailureException | LostException) {
 			// The earlier lease still counts.
 		}
@@ -137,7 +139,9 @@ function hold(string $dsn, array $wanted, float $ttl): void
 	$holds = $lost = [];
 	foreach ($wanted as $i => [$cell, $tag]) {
 		$holds[$i] = new Hold($client, $cell, ["{$tag}long $cell", "{$tag}long $cell+"], $ttl);
-		$holds[$i]->acquire(30.0) || throw new RuntimeException("no $cell on $tag");
+		if (!$holds[$i]->acquire(30.0)) {
+			throw new RuntimeException("no $cell on $tag");
+		}
 	}
 	tell('ready');
 	while (idle(1.0)) {

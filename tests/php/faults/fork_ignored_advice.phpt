@@ -7,7 +7,9 @@ pcntl
 <?php
 require __DIR__ . '/../include/skipif.inc';
 require __DIR__ . '/clock.inc';
-c_compiler() !== null || die('skip needs a C compiler');
+if (c_compiler() === null) {
+	die('skip needs a C compiler');
+}
 --FILE--
 <?php
 require __DIR__ . '/../include/process.inc';

@@ -26,7 +26,9 @@ on_loop(function () use ($server) {
 			$method = $kind === 'reader' ? 'synchronizedRead' : 'synchronized';
 			$tasks = array_map(fn (object $lock) => waiter($lock, $method), $locks);
 			[$cancelled] = array_splice($tasks, $victim, 1);
-			$released && $holder->release();
+			if ($released) {
+				$holder->release();
+			}
 			($cancelled->cancel)();
 			throws(RuntimeException::class, $cancelled->join(...), "$kind, $case", 'cancelled');
 			$holder->release();

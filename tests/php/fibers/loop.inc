@@ -50,7 +50,9 @@ function join_all(array $tasks): array
 function turn_until(Closure $condition): void
 {
 	for ($end = time() + 2 * WAIT; !$condition(); TestLoop::pause(0.002)) {
-		time() < $end || throw new LogicException('the condition never held');
+		if (time() >= $end) {
+			throw new LogicException('the condition never held');
+		}
 	}
 }
 

@@ -33,7 +33,11 @@ final class TestLoop implements RedisLock\Scheduler
 		while (self::$waits !== []) {
 			$read = array_merge(...array_column(self::$waits, 'read'));
 			$micros = max(0, intdiv(min(array_column(self::$waits, 'until')) - hrtime(true), 1000));
-			$read === [] ? usleep($micros) : stream_select($read, $none, $none, 0, $micros);
+			if ($read === []) {
+				usleep($micros);
+			} else {
+				stream_select($read, $none, $none, 0, $micros);
+			}
 			$now = hrtime(true);
 			foreach (self::$waits as $id => $wait) {
 				$due = $wait['until'] <= $now || ($wait['read'] && array_intersect($wait['read'], $read));

@@ -20,7 +20,11 @@ $holders = [
 	'semaphore' => $client->semaphore('semaphore', 2, 600.0),
 ];
 foreach ($holders as $name => $holder) {
-	$name === 'shared' ? $holder->acquireRead() : $holder->acquire();
+	if ($name === 'shared') {
+		$holder->acquireRead();
+	} else {
+		$holder->acquire();
+	}
 	[$before, $end] = [$changes(), $redis->expiresAt(lock_key($name))];
 	check($holder->renew(1.0) && $changes() > $before, "$name: a shorter renewal writes");
 	check($redis->expiresAt(lock_key($name)) >= $end, "$name: and shortens nothing");

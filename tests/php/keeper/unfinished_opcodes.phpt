@@ -16,7 +16,9 @@ $loops = [
 		for ($i = 0;; $i++) {
 			usleep(5000);
 			$GLOBALS['line'] = "{$text}, round {$i}";
-			$i === 0 && take_away('job');
+			if ($i === 0) {
+				take_away('job');
+			}
 		}
 	},
 	'silence' => function () {

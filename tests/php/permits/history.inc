@@ -78,9 +78,11 @@ final class RandomHistory
 		if ($this->holders !== []) {
 			$name = array_rand($this->holders);
 			$this->log[] = "$name releases";
-			$this->holders[$name] === 0
-				? $this->lock->run('release', $name)
-				: $this->lock->run('permit_release', $name, ...$this->wants[$name]);
+			if ($this->holders[$name] === 0) {
+				$this->lock->run('release', $name);
+			} else {
+				$this->lock->run('permit_release', $name, ...$this->wants[$name]);
+			}
 			unset($this->holders[$name], $this->model->holders[$name]);
 		}
 	}
@@ -91,9 +93,11 @@ final class RandomHistory
 		if ($this->rechecks !== []) {
 			$name = array_rand($this->rechecks);
 			$this->log[] = "$name gives up";
-			mt_rand(0, 1) === 0
-				? $this->acquire($name, false)
-				: $this->lock->run('permit_poke', $this->tickets[$name], ...[...$this->wants[$name], '']);
+			if (mt_rand(0, 1) === 0) {
+				$this->acquire($name, false);
+			} else {
+				$this->lock->run('permit_poke', $this->tickets[$name], ...[...$this->wants[$name], '']);
+			}
 			unset($this->rechecks[$name], $this->model->waiters[$name]);
 		}
 	}

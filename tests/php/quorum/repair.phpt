@@ -24,7 +24,9 @@ function renew_until_copied(object $lock, string ...$names): void
 {
 	global $quorum;
 	wait_until(function () use ($quorum, $lock, $names): bool {
-		$lock->renew() || throw new RuntimeException('the lock is lost');
+		if (!$lock->renew()) {
+			throw new RuntimeException('the lock is lost');
+		}
 		return array_filter($names, fn (string $name) => $quorum->held($name) < 3) === [];
 	}, 'every node has the lock', every: 0.01);
 }

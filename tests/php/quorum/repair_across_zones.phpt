@@ -39,7 +39,9 @@ function wait_for_copies(string $what): void
 	global $quorum, $names, $byThread, $explicit, $set;
 	wait_until(function () use ($quorum, $names, $byThread, $explicit, $set): bool {
 		$byThread->assertHeld();
-		$explicit->renew() && $set->renew() || throw new RuntimeException('a lock is lost');
+		if (!$explicit->renew() || !$set->renew()) {
+			throw new RuntimeException('a lock is lost');
+		}
 		$isEverywhere = fn (string $name) => $quorum->held($name, token: $quorum->tokens($name)[1] ?? '') === 3;
 		return array_filter($names, $isEverywhere) === $names;
 	}, $what, every: 0.1);

@@ -49,7 +49,9 @@ same(true, $client->release('handed over', $handedOver->detach()), 'a token from
 same([null, null], [$holder($new, 'by token'), $holder($new, 'forced')], 'the new master gets the releases too');
 same('worker', $holder($new, 'taken again'), 'but a later holder with the same token keeps its lock');
 
-scripts_ignore_min_replicas() && $new->connect()->must('REPLICAOF', '127.0.0.1', $sentinel->port);
+if (scripts_ignore_min_replicas()) {
+	$new->connect()->must('REPLICAOF', '127.0.0.1', $sentinel->port);
+}
 $new->connect()->must('CONFIG', 'SET', 'min-replicas-to-write', 1);
 $name($old);
 check($locksOn($old), 'a replaced master that only answers with errors is left');

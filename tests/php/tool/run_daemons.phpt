@@ -20,7 +20,11 @@ foreach (['', '--foreground'] as $mode) {
 		$scene->worker();
 		$command = (int) file_get_contents("$scene->folder/command");
 		$children = explode(' ', trim(file_get_contents("/proc/$scene->pid/task/$scene->pid/children")));
-		$event === 'lost' ? client()->forceRelease($scene->name) : signal_process($scene->pid, constant("SIG$event"));
+		if ($event === 'lost') {
+			client()->forceRelease($scene->name);
+		} else {
+			signal_process($scene->pid, constant("SIG$event"));
+		}
 		$scene->status();
 		wait_until(fn () => !array_filter($children, fn ($pid) => process_state((int) $pid)), 'the watchdog has ended');
 		$seen = [process_state($command), $scene->works(), file_exists("$scene->folder/signalled")];

@@ -7,7 +7,9 @@ redislock
 require __DIR__ . '/skipif.inc';
 require __DIR__ . '/../include/skipif_slow.inc';
 exec('unshare --map-root-user --pid --fork --mount-proc true 2>&1', $output, $status);
-$status === 0 || die('skip no network namespace can be made here');
+if ($status !== 0) {
+	die('skip no network namespace can be made here');
+}
 --FILE--
 <?php
 require __DIR__ . '/scene.inc';

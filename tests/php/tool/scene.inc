@@ -13,7 +13,9 @@ function process_state(int $pid): string
 /** Refuses the ids 0 and 1, with which kill() would hit the test's own group or every process. */
 function signal_process(int $pid, int $signal): void
 {
-	abs($pid) > 1 || throw new RuntimeException("$pid is no process of a scene");
+	if (abs($pid) <= 1) {
+		throw new RuntimeException("$pid is no process of a scene");
+	}
 	posix_kill($pid, $signal);
 }
 
@@ -96,7 +98,9 @@ final class Scene
 
 	public function finish(): void
 	{
-		is_resource($this->gate) && fclose($this->gate);
+		if (is_resource($this->gate)) {
+			fclose($this->gate);
+		}
 	}
 
 	public function status(): int

@@ -46,7 +46,9 @@ function compare_with_flock(string $shape, string $command): void
 {
 	$returns = str_contains($command, '&');
 	foreach (play("flock -n file $command", false, $returns) as $event => $scene) {
-		str_contains($event, 'KILL') || str_contains($event, 'TERM') ? $scene->status() : null;
+		if (str_contains($event, 'KILL') || str_contains($event, 'TERM')) {
+			$scene->status();
+		}
 		check(!flock_is_free($scene) || wait_until(fn () => !$scene->works(), 'it dies'), "flock, $shape, $event");
 	}
 	$tables = [];

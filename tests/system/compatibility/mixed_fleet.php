@@ -43,7 +43,9 @@ function check_exclusion(Worker $holder, Worker $other, string $held, string $wa
 	same(in_array("$held, $wanted", SHARING, true), $second !== null, "$what: both hold it");
 	if ($second === null) {
 		$other->tell(take($wanted, 60.0));
-		$blocked === null || wait_until(fn () => $blocked() === 1, "$what: queued");
+		if ($blocked !== null) {
+			wait_until(fn () => $blocked() === 1, "$what: queued");
+		}
 	}
 	same(true, $holder->ask('$lock->release()'), "$what: released");
 	$second ??= $other->hear();
@@ -99,7 +101,9 @@ function check_holder(Worker $old, Worker $new, array $kinds, string $what): voi
 		'$lock->attach("same")',
 	];
 	$cases = array_map(fn ($takeover) => [$takeover, ''], $takeovers);
-	in_array('reader', $kinds, true) && $cases[] = [$takeovers[1], ' && $lock->downgrade()'];
+	if (in_array('reader', $kinds, true)) {
+		$cases[] = [$takeovers[1], ' && $lock->downgrade()'];
+	}
 	foreach ($cases as [$takeover, $then]) {
 		same(true, $new->ask('($lock = $client->lock("c", 100.0, false, label: "new"))' . $again . $then), $what);
 		$old->ask('$client->renew("c", "same", 110.0)');
@@ -151,8 +155,12 @@ function check_fleet(string $where, string $dsn, ?RespConnection $master, array 
 		foreach (array_intersect($kinds, ['lock', 'permits']) as $kind) {
 			check_transfer($peers[$one], $peers[$two], $kind, $what);
 		}
-		in_array('reader', $kinds, true) && check_upgrade($peers[$one], $peers[$two], $what);
-		in_array('renewing lock', $kinds, true) && check_takeover($peers[$one], $peers[$two], $what);
+		if (in_array('reader', $kinds, true)) {
+			check_upgrade($peers[$one], $peers[$two], $what);
+		}
+		if (in_array('renewing lock', $kinds, true)) {
+			check_takeover($peers[$one], $peers[$two], $what);
+		}
 	}
 	check_holder($peers[0], $peers[1], $kinds, "$where, {$versions[0]->name} beside {$versions[1]->name}");
 	if ($versions[0]->isAtLeast('1.1.0')) {

@@ -78,7 +78,9 @@ $client = new RedisLock\Client("unix://$argv[1]", prefix: $prefix, timeout: 30.0
 
 if (isset($argv[3])) {
 	[$holder, $acquire] = holder($client, $argv[3], $argv[4]);
-	$acquire(60.0) !== null || exit(3);
+	if ($acquire(60.0) === null) {
+		exit(3);
+	}
 	// The polyfill does not count.
 	exit(!extension_loaded('redislock') || RedisLock::stats()['hand_overs'] === 1 ? 0 : 2);
 }

@@ -19,7 +19,9 @@ TestLoop::run(function () use ($client, $order) {
 		}, 120.0));
 	}
 });
-(array) $order === range(1, 5) || throw new Exception('out of order');
+if ((array) $order !== range(1, 5)) {
+	throw new Exception('out of order');
+}
 
 $own = fn () => $client->lock('fibers' . thread_number(), 600.0);
 $holder = $own();

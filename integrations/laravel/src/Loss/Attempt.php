@@ -50,7 +50,11 @@ final class Attempt
 			if ($checkpoints !== null) {
 				$checkpoints->guard($work, $worker ? $grace : INF);
 			} else {
-				$grace < INF ? $this->lock->guard($work) : $work();
+				if ($grace < INF) {
+					$this->lock->guard($work);
+				} else {
+					$work();
+				}
 			}
 		} catch (LostException $lost) {
 			// Thrown below, unless the job had finished undisturbed: then it must not run again.

@@ -54,7 +54,11 @@ abstract class DatabaseTestCase extends ApplicationTestCase
 		Schema::create($name, static function (Blueprint $table) use ($texts, $numbers): void {
 			$table->id();
 			foreach (explode(' ', $texts) as $column) {
-				in_array($column, ['body', 'key']) ? $table->string($column, 99)->unique() : $table->longText($column);
+				if (in_array($column, ['body', 'key'])) {
+					$table->string($column, 99)->unique();
+				} else {
+					$table->longText($column);
+				}
 			}
 			array_map(static fn (string $column) => $table->bigInteger($column)->nullable(), $numbers);
 		});

@@ -61,9 +61,13 @@ final class OctaneRequests implements Client
 			$redis = Redis::connection()->client();
 			[$store, $prefix] = [Cache::getStore(), Cache::getStore()->getPrefix()];
 			$store->setPrefix("other:$prefix");
-			$redis instanceof \Redis && $redis->select(9);
+			if ($redis instanceof \Redis) {
+				$redis->select(9);
+			}
 			Cache::lock('a', 100)->get();
-			$redis instanceof \Redis && $redis->select(0);
+			if ($redis instanceof \Redis) {
+				$redis->select(0);
+			}
 			$store->setPrefix($prefix);
 		});
 		return $this->send(static function () use ($scenario): mixed {

@@ -34,9 +34,13 @@ $run = static function (object $job): void {
 	Artisan::call('queue:work', ['--stop-when-empty' => true, '--sleep' => 0, '--tries' => 3, '--timeout' => 0]);
 };
 $byHand = static function (object $lock, Closure $work, Closure $end): void {
-	$lock->get() || throw new LogicException('not acquired');
+	if (!$lock->get()) {
+		throw new LogicException('not acquired');
+	}
 	$work();
-	$end($lock) === false && throw new LogicException('not released');
+	if ($end($lock) === false) {
+		throw new LogicException('not released');
+	}
 };
 $uses = [
 	'get' => fn ($work) => Cache::lock('a', 100)->get($work),

@@ -87,7 +87,9 @@ final class Race
 	{
 		for ($end = time() + 120; !$condition(); usleep(5000)) {
 			$output = implode("\n", array_map(fn (Worker $one) => substr($one->output(), -2000), $this->workers));
-			time() < $end || throw new RuntimeException("the workers make no progress: $output");
+			if (time() >= $end) {
+				throw new RuntimeException("the workers make no progress: $output");
+			}
 		}
 	}
 

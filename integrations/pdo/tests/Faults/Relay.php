@@ -67,7 +67,11 @@ final class Relay
 			} elseif ($request !== null) {
 				$this->awaitsReply = true;
 				$passes = $this->passes === null || $this->passes-- > 0;
-				$passes ? @fwrite($server, $request) : $this->held[] = [$server, $request];
+				if ($passes) {
+					@fwrite($server, $request);
+				} else {
+					$this->held[] = [$server, $request];
+				}
 			}
 		}
 		if (in_array($this->listener, $ready, true)) {

@@ -80,7 +80,9 @@ final class Sweep
 	private function trial(string $job, ?int $packets, bool $successorWritesLast): bool
 	{
 		[$holder, $successor] = [$this->holder, $this->successor];
-		$packets === null || $this->relay->holdAfter($packets);
+		if ($packets !== null) {
+			$this->relay->holdAfter($packets);
+		}
 		$holder->tell($job);
 		$this->until(fn () => $packets === null
 			? $holder->hasSaid('read')
@@ -93,7 +95,9 @@ final class Sweep
 			$this->until(fn () => $successor->hasSaid('read') || $successor->hasSaid('done')
 				|| $this->database->isBlocked());
 		} while ($successor->output() === "done\n");
-		$successorWritesLast || $this->until(fn () => $this->finishes($successor) || $this->database->isBlocked());
+		if (!$successorWritesLast) {
+			$this->until(fn () => $this->finishes($successor) || $this->database->isBlocked());
+		}
 		$this->relay?->deliver();
 		$this->until(fn () => $this->finishes($holder) || $this->database->isBlocked());
 		$this->until(fn () => $this->finishes($holder) & $this->finishes($successor));
@@ -106,16 +110,20 @@ final class Sweep
 	/** Lets a job that has read go on, and says whether it has ended. */
 	private function finishes(Worker $worker): bool
 	{
-		$worker->hasSaid('read') && $worker->tell('write');
+		if ($worker->hasSaid('read')) {
+			$worker->tell('write');
+		}
 		return $worker->hasSaid('done');
 	}
 
 	private function until(Closure $condition): void
 	{
 		for ($end = time() + 60; !$condition(); $this->relay === null ? usleep(2000) : $this->relay->pump()) {
-			time() < $end || throw new RuntimeException(
-				"stuck; the holder: {$this->holder->output()}; the successor: {$this->successor->output()}",
-			);
+			if (time() >= $end) {
+				throw new RuntimeException(
+					"stuck; the holder: {$this->holder->output()}; the successor: {$this->successor->output()}",
+				);
+			}
 		}
 	}
 }

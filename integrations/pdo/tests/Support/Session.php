@@ -27,23 +27,39 @@ final class Session
 	public function exec(string $sql): void
 	{
 		$run = fn () => $this->pdo->exec($sql);
-		$this->fenced === null ? $run() : $this->fenced->statement($sql, $run);
+		if ($this->fenced === null) {
+			$run();
+		} else {
+			$this->fenced->statement($sql, $run);
+		}
 	}
 
 	public function begin(): void
 	{
-		$this->level === 0 ? $this->call('begin', 'BEGIN') : $this->exec("SAVEPOINT s$this->level");
+		if ($this->level === 0) {
+			$this->call('begin', 'BEGIN');
+		} else {
+			$this->exec("SAVEPOINT s$this->level");
+		}
 		$this->level++;
 	}
 
 	public function commit(): void
 	{
-		--$this->level === 0 ? $this->call('commit', 'COMMIT') : $this->exec("RELEASE SAVEPOINT s$this->level");
+		if (--$this->level === 0) {
+			$this->call('commit', 'COMMIT');
+		} else {
+			$this->exec("RELEASE SAVEPOINT s$this->level");
+		}
 	}
 
 	public function rollBack(): void
 	{
-		--$this->level === 0 ? $this->call('rollBack', 'ROLLBACK') : $this->exec("ROLLBACK TO s$this->level");
+		if (--$this->level === 0) {
+			$this->call('rollBack', 'ROLLBACK');
+		} else {
+			$this->exec("ROLLBACK TO s$this->level");
+		}
 	}
 
 	public function once(Claim $claim, string $id, callable $callback): bool
@@ -72,6 +88,10 @@ final class Session
 	private function call(string $method, string $sql): void
 	{
 		$run = fn () => $this->pdo->exec($sql) !== false;
-		$this->fenced === null ? $run() : $this->fenced->$method($run);
+		if ($this->fenced === null) {
+			$run();
+		} else {
+			$this->fenced->$method($run);
+		}
 	}
 }

@@ -5,7 +5,9 @@ declare(strict_types=1);
 use RedisLock\Session\LockingHandler;
 
 require __DIR__ . '/action.php';
-extension_loaded('redislock') || require __DIR__ . '/../polyfill.inc';
+if (!extension_loaded('redislock')) {
+	require __DIR__ . '/../polyfill.inc';
+}
 
 /** A handler with the optional methods, which tells what it is asked. */
 final class Recorder extends SessionHandler implements SessionUpdateTimestampHandlerInterface
@@ -44,7 +46,9 @@ try {
 		$handler = isset($_GET['defaults']) ? new LockingHandler() : new LockingHandler($inner, ...$options);
 		session_set_save_handler($handler);
 	}
-	session_start(['read_and_close' => isset($_GET['peek'])]) || throw new RuntimeException('session_start() failed');
+	if (!session_start(['read_and_close' => isset($_GET['peek'])])) {
+		throw new RuntimeException('session_start() failed');
+	}
 	run_steps([
 		'add' => static fn () => $_SESSION['n'] = ($_SESSION['n'] ?? 0) + 1,
 		'clear' => session_unset(...),
@@ -65,11 +69,15 @@ try {
 			}
 		},
 	]);
-	in_array('destructor', explode(',', $_GET['steps']), true) || session_write_close();
+	if (!in_array('destructor', explode(',', $_GET['steps']), true)) {
+		session_write_close();
+	}
 	echo $_SESSION['n'] ?? 0;
 } catch (Exception | ValueError $thrown) {
 	echo $thrown::class, ': ', $thrown->getMessage();
 	error_log((string) $thrown);
 	// A worker that lives on must not keep the lock.
-	isset($_GET['linger']) && ($_GET['steps'] = 'pause') && run_steps([]);
+	if (isset($_GET['linger']) && ($_GET['steps'] = 'pause')) {
+		run_steps([]);
+	}
 }

@@ -56,9 +56,11 @@ final class Handling
 			? null
 			: new RuntimeException("The batch was not committed: {$failure->getMessage()}", 0, $failure));
 		foreach ($this->acknowledgements as [$stamp, $envelope, $problem, $isCommitted]) {
-			$cause === null || $isCommitted
-				? $stamp->ack($envelope, $problem)
-				: $stamp->ack($envelope->withoutAll(HandledStamp::class), $problem ?? $cause);
+			if ($cause === null || $isCommitted) {
+				$stamp->ack($envelope, $problem);
+			} else {
+				$stamp->ack($envelope->withoutAll(HandledStamp::class), $problem ?? $cause);
+			}
 		}
 	}
 }

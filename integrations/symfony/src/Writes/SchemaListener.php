@@ -40,9 +40,11 @@ final class SchemaListener
 		$number = $connection->getDatabasePlatform() instanceof SQLitePlatform ? Types::INTEGER : Types::BIGINT;
 		$columns = ['resource' => Types::BINARY, 'fence' => $number, 'checks' => $number];
 		// DBAL 4.5 deprecates changing a schema in place.
-		class_exists(SchemaEditor::class) && (new ReflectionObject($event))->hasMethod('setSchema')
-			? $event->setSchema($event->getSchema()->edit()->addTable(self::table($columns))->create())
-			: self::addTable($event->getSchema(), $columns);
+		if (class_exists(SchemaEditor::class) && (new ReflectionObject($event))->hasMethod('setSchema')) {
+			$event->setSchema($event->getSchema()->edit()->addTable(self::table($columns))->create());
+		} else {
+			self::addTable($event->getSchema(), $columns);
+		}
 	}
 
 	/** @param array<non-empty-string, string> $columns their types */

@@ -100,7 +100,9 @@ final class Libraries
 
 	private static function expect($expected, $reply): void
 	{
-		$reply === $expected || throw new \UnexpectedValueException('wrong reply: ' . var_export($reply, true));
+		if ($reply !== $expected) {
+			throw new \UnexpectedValueException('wrong reply: ' . var_export($reply, true));
+		}
 	}
 
 	private function write(): void

@@ -32,7 +32,9 @@ final class LibraryJobHandler
 			}
 			$this->record->add($job->label, 'done');
 		} catch (LostException | TransactionRolledBack $loss) {
-			$job->swallow || throw $loss;
+			if (!$job->swallow) {
+				throw $loss;
+			}
 			$this->record->add($job->label, 'caught', $lock->fence);
 		}
 	}

@@ -108,7 +108,9 @@ final class CurrentDataTest extends FenceTestCase
 		$card->children->clear();
 		$seen = $shop->handle(static function (Connection $db, Entities $entities) use ($card, $note): array {
 			$seen = [count($card->notes), count($card->children)];
-			$card->notes->contains($note) || $card->notes->add($note);
+			if (!$card->notes->contains($note)) {
+				$card->notes->add($note);
+			}
 			$entities->flush();
 			return $seen;
 		});

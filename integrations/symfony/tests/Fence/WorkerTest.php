@@ -29,7 +29,9 @@ final class WorkerTest extends FenceTestCase
 	{
 		$calls = 0;
 		return static function () use ($shop, $name, &$calls): void {
-			$calls++ === 0 && $shop->overtake($name);
+			if ($calls++ === 0) {
+				$shop->overtake($name);
+			}
 		};
 	}
 
@@ -37,7 +39,9 @@ final class WorkerTest extends FenceTestCase
 	{
 		return static function (Connection $db, Entities $entities) use ($id, $between): void {
 			$counter = $entities->find(Counter::class, $id);
-			$between === null || $between();
+			if ($between !== null) {
+				$between();
+			}
 			$counter->n++;
 			$entities->flush();
 		};
@@ -47,7 +51,9 @@ final class WorkerTest extends FenceTestCase
 	private static function add(int $id, ?Closure $before = null): Closure
 	{
 		return static function (Connection $db) use ($id, $before): void {
-			$before === null || $before();
+			if ($before !== null) {
+				$before();
+			}
 			$db->executeStatement('UPDATE counters SET n = n + 1 WHERE id = ?', [$id]);
 		};
 	}

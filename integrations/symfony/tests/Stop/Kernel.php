@@ -95,7 +95,9 @@ final class Kernel extends BaseKernel implements CompilerPassInterface
 			$container->register('handler', Task::class)
 				->setFactory([Task::class, 'handler'])
 				->addTag('messenger.message_handler', ['handles' => Task::class, 'method' => 'handle']);
-			$this->services && ($this->services)($container);
+			if ($this->services) {
+				($this->services)($container);
+			}
 		});
 	}
 

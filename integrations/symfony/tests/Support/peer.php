@@ -12,7 +12,9 @@ while (true) {
 		if (in_array($socket, $listeners, true)) {
 			$id = (int) $client = stream_socket_accept($socket);
 			[$clients[$id], $input[$id], $terminator[$id]] = [$client, '', $socket === $smtp ? "\r\n" : "\r\n\r\n"];
-			$socket === $smtp && @fwrite($client, "220 ready\r\n");
+			if ($socket === $smtp) {
+				@fwrite($client, "220 ready\r\n");
+			}
 			continue;
 		}
 		$id = (int) $socket;

@@ -100,10 +100,14 @@ abstract class TransportTestCase extends FenceTestCase
 		if ($state === 'held') {
 			$this->assertSame([], $this->runs);
 			array_map(static fn ($lock) => $lock->release(), $others);
-			$isQueued || array_map($send, self::NAMES);
+			if (!$isQueued) {
+				array_map($send, self::NAMES);
+			}
 		}
 		$succeeds = $isQueued ? !$fails : $state !== 'throws';
-		$isQueued && $succeeds && $this->work($transport, fn (): bool => count($this->commits) === 3);
+		if ($isQueued && $succeeds) {
+			$this->work($transport, fn (): bool => count($this->commits) === 3);
+		}
 
 		sort($this->runs);
 		ksort($this->commits);
@@ -143,7 +147,10 @@ abstract class TransportTestCase extends FenceTestCase
 		$work = new Work(function (Connection $db) use ($name, $throws): void {
 			$this->runs[] = $name;
 			$this->fences[$name] = $this->fence($name);
-			$throws ? throw new RuntimeException('it fails') : $db->insert('notes', ['body' => $name]);
+			if ($throws) {
+				throw new RuntimeException('it fails');
+			}
+			$db->insert('notes', ['body' => $name]);
 		});
 		$lock = new LockStamp($name, ttl: 600.0, fenceWrites: $isFenced);
 		$stamps = match ($shape) {

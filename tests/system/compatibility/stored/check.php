@@ -46,7 +46,9 @@ foreach (Version::releases() as $release) {
 	foreach (array_keys(array_filter(PARTS, $release->isAtLeast(...))) as $part) {
 		check_stored($part, $release, $current);
 		// During a rolling update, and after a rollback, old workers read what new ones wrote.
-		$release->isAtLeast('1.0.0') && check_stored($part, $current, $release);
+		if ($release->isAtLeast('1.0.0')) {
+			check_stored($part, $current, $release);
+		}
 	}
 }
 foreach (Version::releases('1.1.0') as $release) {

@@ -25,7 +25,9 @@ function commit_with(PDO $pdo, string $resource, int $fence): bool
 		(new FenceGuard($pdo))->check($resource, $fence);
 		return $pdo->commit();
 	} catch (StaleFenceException) {
-		$pdo->inTransaction() && $pdo->rollBack();
+		if ($pdo->inTransaction()) {
+			$pdo->rollBack();
+		}
 		return false;
 	}
 }

@@ -31,7 +31,11 @@ function write(string $socket): array
 		foreach (['running', 'finished'] as $state) {
 			$lock = lock_of($client, $kind, $state, "a ~ label, ü");
 			$fence = $kind === 'reader' ? $lock->acquireRead() : $lock->acquire();
-			$state === 'running' ? $lock->detach() : $lock->release(minHold: 1200.0);
+			if ($state === 'running') {
+				$lock->detach();
+			} else {
+				$lock->release(minHold: 1200.0);
+			}
 			$holder = holder_of($client, $lock->name);
 			same([getmypid(), "a ~ label, ü"], [$holder['pid'], $holder['label']], "$lock->name has details");
 			$written[$lock->name] = [$fence, $holder];

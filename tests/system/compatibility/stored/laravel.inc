@@ -30,7 +30,9 @@ function write(string $socket, bool $holds): string
 {
 	laravel_application($socket);
 	$fenced = (new Fenced('account'))->expireAfter(600)->waitFor(1)->releaseAfter(2);
-	$holds && $fenced->holdAtLeast(600)->requeueFor(600)->interruptAfter(5);
+	if ($holds) {
+		$fenced->holdAtLeast(600)->requeueFor(600)->interruptAfter(5);
+	}
 	dispatch((new StoredJob())->through([$fenced]));
 	Cache::put('value', ['a' => 1], 600);
 	$lock = Cache::lock('report', 600);

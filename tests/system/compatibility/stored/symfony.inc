@@ -115,6 +115,8 @@ function read(string $socket, array $written, bool $holds): void
 		// The lock is still held, so the handler only runs if the kept token is understood.
 		$handled = $kernel->getContainer()->get('messenger.default_bus')->dispatch($envelope, [new ReceivedStamp('a')]);
 		check($handled->last(HandledStamp::class)->getResult() > $fence, "$format: handled under the kept lock");
-		$holds && same(false, $factory->createLock($format)->acquire(), "$format: which stays for its minimum hold");
+		if ($holds) {
+			same(false, $factory->createLock($format)->acquire(), "$format: which stays for its minimum hold");
+		}
 	}
 }

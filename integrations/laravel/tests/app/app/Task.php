@@ -23,8 +23,12 @@ final class Task extends Command implements Isolatable
 			? Schedule::call(static fn () => self::work($name))->name($name)
 			: Schedule::command("test:task $name")->createMutexNameUsing($name);
 		$event->withoutOverlapping(str_contains($name, 'expiring') ? 0.1 : 1440);
-		str_contains($name, 'background') && $event->runInBackground();
-		str_contains($name, 'single') && $event->onOneServer();
+		if (str_contains($name, 'background')) {
+			$event->runInBackground();
+		}
+		if (str_contains($name, 'single')) {
+			$event->onOneServer();
+		}
 		// As Laravel 13 does.
 		$event->before(static function () use ($event): void {
 			pcntl_async_signals(true);

@@ -30,12 +30,20 @@ final class IncrementHandler
 				echo "read\n";
 				fgets(STDIN);
 			}
-			$message->is('autocommit') ? $db->update('counters', ['n' => $counter->n + 1], ['id' => 1]) : $counter->n++;
+			if ($message->is('autocommit')) {
+				$db->update('counters', ['n' => $counter->n + 1], ['id' => 1]);
+			} else {
+				$counter->n++;
+			}
 			$this->entities->flush();
 			$this->entities->clear();
 		};
 		foreach ($message->is('twice') ? [1, 2] : [1] as $_) {
-			$message->is('transaction') || $message->is('FenceGuard') ? $db->transactional($work) : $work();
+			if ($message->is('transaction') || $message->is('FenceGuard')) {
+				$db->transactional($work);
+			} else {
+				$work();
+			}
 		}
 	}
 }

@@ -26,7 +26,11 @@ class Increment implements ShouldQueue
 	public function middleware(): array
 	{
 		$fenced = (new Fenced('counter'))->interruptAfter(INF);
-		$this->is('race') ? $fenced->expireAfter(1)->waitFor(5)->releaseAfter(1, 1) : $fenced->dontRelease();
+		if ($this->is('race')) {
+			$fenced->expireAfter(1)->waitFor(5)->releaseAfter(1, 1);
+		} else {
+			$fenced->dontRelease();
+		}
 		return [$this->is('fenceWrites') ? $fenced->fenceWrites() : $fenced];
 	}
 

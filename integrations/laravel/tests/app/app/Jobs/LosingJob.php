@@ -92,9 +92,11 @@ final class LosingJob implements ShouldQueue
 		DB::getPdo()->exec('LOCK TABLE outcomes, jobs, failed_jobs');
 		foreach (['cache', 'queue'] as $name) {
 			$client = Redis::connection($name)->client();
-			$client instanceof \Redis
-				? $client->multi()
-				: $client->getConnection()->writeRequest($client->createCommand('echo', ['stale']));
+			if ($client instanceof \Redis) {
+				$client->multi();
+			} else {
+				$client->getConnection()->writeRequest($client->createCommand('echo', ['stale']));
+			}
 		}
 		self::sleep();
 	}

@@ -40,7 +40,11 @@ final class StallingJob implements ShouldQueue
 		$redis = new Redis();
 		$redis->connect('127.0.0.1', $this->port);
 		$pause = fn () => $redis->rawCommand('CLIENT', 'PAUSE', '999000', 'WRITE');
-		in_array('callback', $this->locks, true) ? Cache::lock('c', 100)->get($pause) : $pause();
+		if (in_array('callback', $this->locks, true)) {
+			Cache::lock('c', 100)->get($pause);
+		} else {
+			$pause();
+		}
 		$this->say('stalled');
 	}
 }
