@@ -9,6 +9,7 @@
 		<!-- declare(strict_types=1) directly follows the opening tag. -->
 		<exclude name="PSR12.Files.FileHeader.SpacingAfterBlock"/>
 	</rule>
+	<rule ref="./RedisLock/Sniffs/Statements/WriteIfSniff.php"/>
 	<rule ref="Generic.WhiteSpace.DisallowSpaceIndent"/>
 	<rule ref="Generic.WhiteSpace.ScopeIndent">
 		<properties>
