@@ -6,7 +6,7 @@
 changed_tests() (
 	local new=$2 package=$3 tests=integrations/$3/tests file
 	cd "$1" || exit
-	is_changed() { ! cmp -s "$1" "$new/$1"; }
+	is_changed() { ! cmp -s "$1" "$new/$1" && ! is_restyled "$1" "$new"; }
 	{
 		while read -r file; do
 			if is_changed "$file"; then users_of "$file" "$tests"; fi
@@ -18,6 +18,18 @@ changed_tests() (
 		done
 	} | sed 's|.*/||; s/\.php$//' | sort -u
 )
+
+# is_restyled FILE NEW-TREE: whether the whole difference is one commit that has changed only the form.
+is_restyled() {
+	local commit
+	while read -r commit; do
+		if cmp -s "$1" <(git -C "$2" show "$commit^:$1" 2>/dev/null) &&
+			cmp -s "$2/$1" <(git -C "$2" show "$commit:$1" 2>/dev/null); then
+			return 0
+		fi
+	done < <(grep -v '^#' "$2/.git-blame-ignore-revs")
+	return 1
+}
 
 # PHPUnit's test classes, and the programs that lie directly in the folder of sessions.
 only_tests() { grep -E 'Test\.php$|/session/tests/[^/]*\.php$' || true; }
