@@ -1,13 +1,14 @@
 <?php
+
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Loss;
+namespace RedisLock\Worker;
 
 use Closure;
 
 /**
- * Makes one step of taking or releasing a lock and recording that. The loss of another lock must not stop a job in
- * between, or this one would stay taken until it expires.
+ * Makes one step of taking or releasing a lock and recording that. If the loss of another lock stopped a job in
+ * between, this one would stay taken until it expires.
  *
  * @internal
  */
@@ -22,7 +23,7 @@ final class Uninterrupted
 	public static function run(Closure $step): mixed
 	{
 		try {
-			// Every version of the extension lets a finally block finish.
+			// No version of the extension interrupts a finally block.
 		} finally {
 			$result = $step();
 		}
