@@ -7,6 +7,7 @@ require __DIR__ . '/../tests/php/include/cluster.inc';
 require __DIR__ . '/../tests/php/quorum/quorum.inc';
 require __DIR__ . '/../tests/php/tls/tls.inc';
 require __DIR__ . '/chart.php';
+require __DIR__ . '/headlines.php';
 require __DIR__ . '/batches.php';
 require __DIR__ . '/fibers.php';
 require __DIR__ . '/permits.php';
@@ -203,6 +204,7 @@ function measure_network(): void
 			}
 		}
 		if ($ms === 1 && OPTIONS['write']) {
+			Headlines::$seconds['lock'] = array_map(percentile(...), $seconds);
 			$milliseconds = static fn (string $library) => percentile($seconds[$library]) * 1e3;
 			$bars = array_map(static fn (array $who) => array_combine($who, array_map($milliseconds, array_keys($who))), SAME_LINES);
 			file_put_contents(CHART, chart('How long one lock takes if Redis is 1 ms away', $bars));
@@ -259,6 +261,7 @@ function measure_waiting(): void
 		};
 		$hand_over(1);
 		$latencies = array_map(static fn () => $hand_over(1), range(1, 2 * OPTIONS['rounds']));
+		Headlines::$seconds['hand-over'][$library] = percentile($latencies);
 		$rates = [];
 		foreach ([10, 200] as $waiters) {
 			$rates[] = number_format($waiters / percentile(array_map(static fn () => $hand_over($waiters), range(1, max(1, intdiv(OPTIONS['rounds'], 5))))));
@@ -309,6 +312,7 @@ function measure_quorum(): void
 	$quorum->cont(3, 4);
 	$ports = far_away($dsns, 1, $network);
 	$far = race(workers($libraries, array_map(static fn (int $port) => "redis://127.0.0.1:$port", $ports)), 50);
+	Headlines::$seconds['quorum'] = array_map(percentile(...), $far);
 	$rows = [['acquire and release on 5 servers', 'all up', 'all up, redislock ÷ row', '2 of them stopped', '1 ms away']];
 	foreach ($libraries as $library) {
 		$stopped = isset($gone[$library]) ? us(percentile($gone[$library])) : 'waits for its timeouts';
@@ -401,4 +405,7 @@ foreach (['machine', ...$parts ?: ['network', 'cycle', 'waiting', 'renewal', 'se
 	$page = preg_replace_callback("~<!-- bench: $part -->\n\K.*?(?=<!-- /bench -->)~s", static fn () => "$text\n", $page, 1, $found);
 	$found === 1 || throw new RuntimeException("docs/performance.md has no place for $part");
 }
-$options['write'] && file_put_contents(PAGE, $page);
+if ($options['write']) {
+	file_put_contents(PAGE, $page);
+	Headlines::write();
+}

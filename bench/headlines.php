@@ -1,0 +1,32 @@
+<?php
+/* The figures that README.md repeats from the tables of docs/performance.md. */
+declare(strict_types=1);
+
+final class Headlines
+{
+	private const README = __DIR__ . '/../README.md';
+
+	/** @var array<string, array<string, float>> median seconds, by measurement and by the library's name in worker.php */
+	public static array $seconds = [];
+
+	public static function write(): void
+	{
+		['lock' => $lock, 'hand-over' => $handOver, 'quorum' => $quorum] = self::$seconds;
+		$ms = static fn (float $seconds): string => number_format($seconds * 1e3, $seconds < 0.01 ? 1 : 0) . ' ms';
+		$text = <<<TEXT
+
+			- With Redis 1 ms away, an acquire and release takes {$ms($lock['redislock'])}, fencing token included. A plain `SET NX` lock takes
+			  {$ms($lock['phpredis by hand'])}, and a five-node quorum {$ms($quorum['redislock'])}.
+			- On loopback, a released lock reaches the next waiter in {$ms($handOver['redislock'])}. Laravel's polling lock needs
+			  {$ms($handOver['Laravel, waiting'])}, and Symfony's {$ms($handOver['Symfony'])}.
+
+
+			TEXT;
+		$place = "~<!-- bench: headlines -->\n\K.*?(?=<!-- /bench -->)~s";
+		$page = preg_replace($place, $text, (string) file_get_contents(self::README), 1, $found);
+		if ($found !== 1) {
+			throw new RuntimeException('README.md has no place for the headlines');
+		}
+		file_put_contents(self::README, $page);
+	}
+}
