@@ -18,7 +18,8 @@ use SessionHandler;
  */
 final class NativeHandler extends SessionHandler
 {
-	private const MARKER = 'empty|b:1;';
+	/** No session of an application has this data. */
+	private const MARKER = 'redislock:empty|b:1;';
 
 	/** "user" if a handler written in PHP was set before, as by prepend.php. */
 	private readonly string $module;
@@ -26,7 +27,7 @@ final class NativeHandler extends SessionHandler
 	/** @var array{string, string} the arguments of open() */
 	private array $opened = ['', ''];
 
-	/** Where the files are. Null: this is another store, or open_basedir may hide them. */
+	/** Where the files are. Null: this is another store, or open_basedir hides them. */
 	private ?string $folder = null;
 
 	private int $depth = 0;
@@ -43,7 +44,7 @@ final class NativeHandler extends SessionHandler
 		$parts = explode(';', $path === '' ? sys_get_temp_dir() : $path, 3);
 		$folder = array_pop($parts);
 		$mayBeFiles = in_array($this->module, ['files', 'user'], true) && !str_contains($folder, '://');
-		$this->folder = $mayBeFiles && !ini_get('open_basedir') && is_dir($folder) ? $folder : null;
+		$this->folder = $mayBeFiles && self::isVisible($folder) ? $folder : null;
 		$this->depth = (int) ($parts[0] ?? 0);
 		return parent::open($path, $name);
 	}
@@ -57,6 +58,10 @@ final class NativeHandler extends SessionHandler
 			return file_exists(implode('/', [$this->folder, ...$levels, "sess_$id"])) ? parent::read($id) : null;
 		}
 		$data = parent::read($id);
+		if ($data === self::MARKER) {
+			// A visitor can compute the id of a marker, but nobody has issued it.
+			return null;
+		}
 		return $data !== '' ? $data : match ($this->readMarker($id)) {
 			false => false,
 			'' => null,
@@ -102,6 +107,15 @@ final class NativeHandler extends SessionHandler
 			return false;
 		}
 		return parent::read(self::markerId($id));
+	}
+
+	private static function isVisible(string $folder): bool
+	{
+		// The warning of open_basedir would reach the application's error handler even with an @.
+		set_error_handler(static fn (): bool => true);
+		$isVisible = is_dir($folder);
+		restore_error_handler();
+		return $isVisible;
 	}
 
 	private static function markerId(#[SensitiveParameter] string $id): string

@@ -7,7 +7,10 @@ if (!extension_loaded('redislock')) {
 	require __DIR__ . '/polyfill.inc';
 }
 
-/** The requests of one visitor. "old" sends the visitor's first id again, and "unknown" an id that nobody has issued. */
+/**
+ * The requests of one visitor. "old" sends the visitor's first id again, "unknown" an id that nobody has issued, and
+ * "marker" the id of the record that marks an empty session.
+ */
 const PROGRAMS = [
 	'a counter' => 'start,add start,add start',
 	'an empty session' => 'start start start start,add start',
@@ -17,6 +20,7 @@ const PROGRAMS = [
 	'an empty session starts twice' => 'start,close,start start',
 	'a visitor who only reads' => 'peek peek',
 	'an aborted first request' => 'start,add,abort start',
+	'the id of a marker' => 'start marker start',
 	'an unknown id' => 'unknown start unknown start',
 	'an unknown id, not strict' => 'unknown lax,start,add lax,start',
 	'a logout' => 'start,add start,logout start',
@@ -49,6 +53,10 @@ function play(Site $site, string $program, string $first = ''): array
 			$id = $steps === 'old' ? array_key_first($ids) : $unknown;
 			continue;
 		}
+		if ($steps === 'marker') {
+			$id = hash('sha256', "redislock:empty:$id");
+			continue;
+		}
 		$reply = $site->get($id, $first . $steps);
 		$id = $reply->cookie ?? $id;
 		$log = $site->errors();
@@ -77,7 +85,7 @@ $stores = [
 	'files in levels' => ['session.save_path' => "1;600;$nested"],
 	'phpredis' => phpredis_on($server),
 	'phpredis with its own lock' => ['redis.session.locking_enabled' => '1'] + phpredis_on($server),
-	'files under open_basedir' => ['open_basedir' => '/'],
+	'files that open_basedir hides' => [],
 ];
 $sites = [];
 foreach (extension_loaded('redislock') ? $stores : array_slice($stores, 2, 1) as $store => $ini) {
@@ -85,9 +93,12 @@ foreach (extension_loaded('redislock') ? $stores : array_slice($stores, 2, 1) as
 	$ini += ['redislock.servers' => $server->dsn()];
 	$plain = new Site('programs', $ini, workers: 1);
 	$site = $sites[$store] = new Site('programs', $ini + ['auto_prepend_file' => $prepend], workers: 1);
+	if ($store === 'files that open_basedir hides') {
+		$plain->query = $site->query = ['basedir' => dirname(__DIR__, 3)];
+	}
 	$others = match ($store) {
 		// The manual has this difference.
-		'files under open_basedir' => ['a visitor who only reads', 'an aborted first request'],
+		'files that open_basedir hides' => ['a visitor who only reads', 'an aborted first request'],
 		// phpredis alone waits for itself there.
 		'phpredis with its own lock' => ['reset and create_id'],
 		default => [],
@@ -105,6 +116,16 @@ foreach (extension_loaded('redislock') ? $stores : array_slice($stores, 2, 1) as
 			same([1], array_unique($reports), "$store: $first each request logs it once");
 		}
 	}
+}
+
+if (isset($sites['files'])) {
+	$site = $sites['files'];
+	$site->query = ['basedir' => '/'];
+	$results = play($site, 'start,add start,clear,chdir start', 'relative,')[0];
+	same([200, '[true,[]]', false, 0, []], $results[2], 'a session is emptied in a relative folder under open_basedir');
+	$site->query = [];
+	$results = play($site, 'start,add start,logout start,add start', 'trusting,')[0];
+	same('[true,{"n":1}]', strtok($results[3][1], ' '), 'a handler that accepts a destroyed id gets its save');
 }
 
 $site = $sites['phpredis'];

@@ -8,7 +8,7 @@ function count_up(string $key = 'n'): void
 }
 
 /** A store of the application's own, which prints each call that refreshes a session. */
-final class OwnStore implements SessionHandlerInterface
+class OwnStore implements SessionHandlerInterface
 {
 	public function open($path, $name): bool
 	{
@@ -42,6 +42,9 @@ final class OwnStore implements SessionHandlerInterface
 	}
 }
 
+if (isset($_GET['basedir'])) {
+	ini_set('open_basedir', $_GET['basedir']);
+}
 $store = new OwnStore();
 $callbacks = array_map(fn ($name) => $store->$name(...), ['open', 'close', 'read', 'write', 'destroy', 'gc']);
 $steps = [
@@ -52,6 +55,14 @@ $steps = [
 	'subclass' => fn () => @session_set_save_handler(new class extends SessionHandler {
 	}),
 	'files' => fn () => [ini_set('session.save_handler', 'files'), session_save_path(getenv('SITE'))],
+	'trusting' => fn () => session_set_save_handler(new RedisLock\Session\LockingHandler(new class extends OwnStore {
+		public function validateId(string $id): bool
+		{
+			return ctype_alnum($id);
+		}
+	})),
+	'relative' => fn () => [chdir(dirname(getenv('SITE'))), session_save_path(basename(getenv('SITE')))],
+	'chdir' => fn () => chdir(__DIR__),
 	'lax' => fn () => ini_set('session.use_strict_mode', '0'),
 	'eager' => fn () => ini_set('session.lazy_write', '0'),
 	'binary' => fn () => ini_set('session.serialize_handler', 'php_binary'),
