@@ -27,7 +27,7 @@ trait TakesInOneStep
 		// Frame 1 is the store's public method.
 		$caller = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS, 3)[2]['object'] ?? null;
 		Uninterrupted::run(function () use ($key, $take, $caller): void {
-			$isHandedOver = $key->hasState(self::class);
+			$isHandedOver = $key->hasState(LockStore::class) || $key->hasState(SemaphoreStore::class);
 			$take();
 			if ($caller instanceof Lock || $caller instanceof Semaphore) {
 				$this->justTaken = $key;

@@ -36,8 +36,8 @@ final class FatalErrorTest extends TestCase
 		Eventually::true('they are released', fn () => self::held(self::AUTO) === []);
 		$this->assertSame(self::KEPT, self::held(self::KEPT));
 		if ($message !== 'the end') {
-			// No destructor has run for the lock that was handed over.
-			$this->assertSame(['kept key'], self::held(['kept key']));
+			// No destructor has run for the locks that were handed over.
+			$this->assertSame(['kept key', 'handed over'], self::held(['kept key', 'handed over']));
 		}
 	}
 

@@ -40,6 +40,9 @@ $ours->createLockFromKey($key = new Key('kept key'))->acquire();
 $blocker->release();
 $ours->createLockFromKey($key, 300, false)->acquire();
 ($locks[] = $ours->createLockFromKey(unserialize(serialize($key))))->acquire();
+// From a worker that does not migrate.
+$ours->createLockFromKey($key = new Key('handed over'), 300, false)->acquire();
+($locks[] = $migrating->createLockFromKey(unserialize(serialize($key))))->acquire();
 
 if (pcntl_fork() === 0) {
 	eval($end);
