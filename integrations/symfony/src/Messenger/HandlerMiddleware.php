@@ -48,7 +48,8 @@ final class HandlerMiddleware implements MiddlewareInterface
 		$handlers = [...$this->handlers->getHandlers($envelope)];
 		$takers = array_filter($handlers, self::takesLock(...));
 		$withoutLock = new HandlerArgumentsStamp(array_slice($arguments, 1));
-		if ($takers === []) {
+		// Without any, handle_message may have another locator.
+		if ($takers === [] && $handlers !== []) {
 			return $stack->next()->handle($envelope->with($withoutLock), $stack);
 		}
 		$next = static function (Envelope $envelope) use ($stack, $handlers, $takers, $withoutLock): Envelope {
