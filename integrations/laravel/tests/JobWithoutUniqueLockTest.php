@@ -151,6 +151,18 @@ final class JobWithoutUniqueLockTest extends QueueTestCase
 		$this->assertFree(self::uniqueName($job));
 	}
 
+	public function testASynchronousJobFreesItsLockIfItsIdWasAnotherAtTheCommit(): void
+	{
+		DB::insert('INSERT INTO notes VALUES (1)');
+		$name = self::uniqueName($job = new UniqueByModelJob(fn () => null, [], $note = Note::first()));
+		DB::beginTransaction();
+		dispatch($job)->onConnection('sync')->afterCommit();
+		$this->assertLocked($name);
+		$note->draft = 'not saved';
+		DB::commit();
+		$this->assertFree($name);
+	}
+
 	public function testAJobOfAnOutboxFreesTheLockThatAnotherProcessTook(): void
 	{
 		$name = self::uniqueName($job = self::job());
@@ -196,6 +208,14 @@ final class JobWithoutUniqueLockTest extends QueueTestCase
 
 class ScriptedUniqueJob extends ScriptedJob implements ShouldBeUnique
 {
+}
+
+class UniqueByModelJob extends ScriptedUniqueJob
+{
+	public function uniqueId(): string
+	{
+		return $this->data->toJson();
+	}
 }
 
 class ScriptedUntilProcessingJob extends ScriptedJob implements ShouldBeUniqueUntilProcessing
