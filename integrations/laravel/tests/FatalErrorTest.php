@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests;
 
 use Illuminate\Cache\Limiters\ConcurrencyLimiter;
+use Illuminate\Support\Facades\Cache;
 use PHPUnit\Framework\Attributes\DataProvider;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
@@ -96,5 +97,17 @@ final class FatalErrorTest extends ApplicationTestCase
 		// The extension does not wait for the answers.
 		$this->until(fn () => array_filter($scoped, $isHeld) === []);
 		$this->assertSame(['kept', 'handed on'], array_filter($names, $isHeld));
+	}
+
+	public function testARefusedCallbackLeavesTheObjectItsEarlierLock(): void
+	{
+		$lock = Cache::lock('extended', 1);
+		$this->assertTrue($lock->get());
+		// As a refresh() in another process, but also right if the second has passed.
+		$this->redis()->setex($this->key('extended'), 300, $lock->owner());
+		$this->until(fn () => $lock->remaining() === 0.0);
+		$this->assertFalse($lock->get(fn () => true));
+		$lock->release();
+		$this->assertSame(0, $this->redis()->exists($this->key('extended')));
 	}
 }
