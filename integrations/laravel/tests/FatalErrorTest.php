@@ -102,7 +102,8 @@ final class FatalErrorTest extends ApplicationTestCase
 	public function testARefusedCallbackLeavesTheObjectItsEarlierLock(): void
 	{
 		$lock = Cache::lock('extended', 1);
-		$this->assertTrue($lock->get());
+		// A grant that arrives after its lease throws.
+		$this->until(fn () => rescue($lock->get(...), false, report: false));
 		// As a refresh() in another process, but also right if the second has passed.
 		$this->redis()->setex($this->key('extended'), 300, $lock->owner());
 		$this->until(fn () => $lock->remaining() === 0.0);
