@@ -31,7 +31,7 @@ final class Extension
 	/** Whether a lease can renew itself: redislock/polyfill would make it as long as all the renewals together. */
 	public static function renews(): bool
 	{
-		return Capabilities::renews(withLogin: config('redislock.login') !== null);
+		return Capabilities::renews(withLogin: true) || (Capabilities::renews() && config('redislock.login') === null);
 	}
 
 	/** @throws RuntimeException if this PHP has not loaded the extension */
