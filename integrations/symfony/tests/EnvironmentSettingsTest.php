@@ -10,6 +10,7 @@ use RedisLock\Symfony\Tests\DropIn\Kernel;
 use Symfony\Component\Config\Definition\Exception\InvalidConfigurationException;
 use Symfony\Component\DependencyInjection\Compiler\MergeExtensionConfigurationPass;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\Lock\Exception\UnserializableKeyException;
 
 /** Settings other than durations, from environment variables. */
 final class EnvironmentSettingsTest extends TestCase
@@ -54,7 +55,7 @@ final class EnvironmentSettingsTest extends TestCase
 			'messenger' => ['checkpoints' => $switch, 'limit' => '%env(int:TEST_NUMBER)%'],
 		]);
 		$this->assertTrue(($lock = $kernel->get('lock.factory')->createLock(uniqid()))->acquire());
-		$this->expectExceptionMessage('cannot be serialized');
+		$this->expectException(UnserializableKeyException::class);
 		serialize($lock->key());
 	}
 }
