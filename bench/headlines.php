@@ -11,12 +11,12 @@ final class Headlines
 
 	public static function write(): void
 	{
-		['lock' => $lock, 'hand-over' => $handOver, 'quorum' => ['redislock' => $quorum]] = self::$seconds;
+		['lock' => $lock, 'hand-over' => $handOver] = self::$seconds;
 		$ms = static fn (float $seconds): string => number_format($seconds * 1e3, $seconds < 0.01 ? 1 : 0) . ' ms';
 		$text = <<<TEXT
 
 			- With Redis 1 ms away, an acquire and release takes {$ms($lock['redislock'])}, fencing token included.
-			  A plain `SET NX` lock takes {$ms($lock['phpredis by hand'])}, and a five-node quorum {$ms($quorum)}.
+			  A plain `SET NX` lock takes {$ms($lock['phpredis by hand'])}.
 			- On loopback, a released lock reaches the next waiter in {$ms($handOver['redislock'])}.
 			  Laravel's lock needs {$ms($handOver['Laravel, waiting'])}, and Symfony's {$ms($handOver['Symfony'])}.
 

@@ -312,7 +312,6 @@ function measure_quorum(): void
 	$quorum->cont(3, 4);
 	$ports = far_away($dsns, 1, $network);
 	$far = race(workers($libraries, array_map(static fn (int $port) => "redis://127.0.0.1:$port", $ports)), 50);
-	Headlines::$seconds['quorum'] = array_map(percentile(...), $far);
 	$rows = [['acquire and release on 5 servers', 'all up', 'all up, redislock ÷ row', '2 of them stopped', '1 ms away']];
 	foreach ($libraries as $library) {
 		$stopped = isset($gone[$library]) ? us(percentile($gone[$library])) : 'waits for its timeouts';
