@@ -2,6 +2,9 @@
 tool/Node: every shape of answer, in whatever pieces; nonsense, silence and an end are told apart
 --EXTENSIONS--
 redislock
+--INI--
+; As in the tool: a child that is killed while the JIT compiles would crash this process.
+opcache.enable_cli=0
 --SKIPIF--
 <?php
 require __DIR__ . '/../tool/skipif.inc';

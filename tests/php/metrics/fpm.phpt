@@ -64,7 +64,11 @@ $fpm = new Fpm(<<<'PHP'
 			ini_set('redislock.servers', 'unix:///run/<script>alert(2)</script>');
 			phpinfo(INFO_MODULES);
 	}
-	PHP, ['pm.max_children' => (string) WORKERS]);
+	PHP, [
+	'pm.max_children' => (string) WORKERS,
+	// A worker that is killed while the JIT compiles would crash the others.
+	'php_admin_flag[opcache.enable]' => 'off',
+]);
 // A worker serves the next request when the client of the last one has closed its end.
 $answer = function ($request) use ($fpm): ?string {
 	$text = $fpm->answer($request);
