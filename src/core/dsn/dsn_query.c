@@ -115,6 +115,20 @@ static bool decode_value(rl_dsn_option option, const char *name, rl_slice text, 
 	return true;
 }
 
+/* Whether a ';' or a blank is followed by a scheme. Ignoring such a value would make one server of a quorum. */
+static bool has_another_dsn(rl_slice value)
+{
+	bool separated = false;
+
+	for (size_t i = 0; i + 3 <= value.length; i++) {
+		if (separated && memcmp(value.data + i, "://", 3) == 0) {
+			return true;
+		}
+		separated = separated || strchr("; \t\r\n", value.data[i]) != NULL;
+	}
+	return false;
+}
+
 static bool read_option(rl_dsn_query *query, const char *name, rl_slice text, rl_endpoint *endpoint, rl_error *error)
 {
 	rl_dsn_option option = rl_dsn_find_option(rl_slice_text(name));
@@ -125,7 +139,7 @@ static bool read_option(rl_dsn_query *query, const char *name, rl_slice text, rl
 		return refuse_at_sign(error);
 	}
 	if (option == RL_DSN_IGNORED) {
-		return true;
+		return !has_another_dsn(text) || rl_dsn_refuse(error, "the value of an option contains another DSN");
 	}
 	if (option == RL_DSN_HOST) {
 		return text.length == 0 ? read_host(query, name, endpoint, error)

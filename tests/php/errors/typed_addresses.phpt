@@ -26,6 +26,7 @@ $lists = [
 	['redis://a.invalid', 'redis://b.invalid', 'redis://c.invalid'],
 	['redis://:s3cret@a.invalid:1/2', 'redis://:s3cret@b.invalid:1/2', 'redis://:s3cret@c.invalid:1/2'],
 	['redis://a.invalid?timeout=1', 'redis://b.invalid?timeout=1', 'redis://c.invalid?timeout=1'],
+	['redis://a.invalid?persistent=1', 'redis://b.invalid?persistent=1', 'redis://c.invalid?persistent=1'],
 	['redis://a.invalid:1', 'b.invalid:1', 'c.invalid:1'],
 	['redis://a.invalid', 'redislock://b.invalid', 'redislock://c.invalid'],
 	['a.invalid:1', 'b.invalid:1', 'c.invalid:1'],
