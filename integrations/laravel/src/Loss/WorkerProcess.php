@@ -10,7 +10,6 @@ use Illuminate\Queue\Jobs\Job;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Queue\Worker;
 use Illuminate\Support\Facades\Log;
-use RedisLock\Laravel\CallStack;
 
 /**
  * A process that exists only to work off a queue, so it can exit after an interruption and be replaced.
@@ -32,14 +31,25 @@ final class WorkerProcess
 	 */
 	public static function current(): ?self
 	{
-		$hasCaller = CallStack::find(Job::class, 'fire') instanceof SyncJob
-			|| CallStack::find(Application::class, 'call') !== null
-			|| CallStack::find(Command::class, 'runCommand') !== null;
-		if ($hasCaller) {
-			return null;
+		$job = $daemon = $single = null;
+		foreach (debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS) as $frame) {
+			$object = $frame['object'] ?? null;
+			$method = $frame['function'];
+			if ($method === 'fire' && $object instanceof Job) {
+				$job ??= $object;
+			} elseif ($method === 'daemon' && $object instanceof Worker) {
+				$daemon ??= $object;
+			} elseif ($method === 'runNextJob' && $object instanceof Worker) {
+				$single ??= $object;
+			}
+			$hasCaller = $job instanceof SyncJob
+				|| ($method === 'call' && $object instanceof Application)
+				|| ($method === 'runCommand' && $object instanceof Command);
+			if ($hasCaller) {
+				return null;
+			}
 		}
-		$daemon = CallStack::find(Worker::class, 'daemon');
-		$worker = $daemon ?? CallStack::find(Worker::class, 'runNextJob');
+		$worker = $daemon ?? $single;
 		return $worker === null || !app()->runningInConsole() ? null : new self($worker, $daemon !== null);
 	}
 
