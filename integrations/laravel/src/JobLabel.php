@@ -19,8 +19,7 @@ final class JobLabel
 	/** The job's class, and the id that failed_jobs and queue:retry use. */
 	public static function of(object $job): string
 	{
-		$queued = $job->job ?? null;
-		$payload = $queued instanceof Job && !$queued instanceof FakeJob ? $queued->payload() : [];
+		$payload = self::queued($job)?->payload();
 		// A label is cut to 200 bytes, and mayBe() needs the id.
 		$class = mb_strcut((string) ($payload['displayName'] ?? get_debug_type($job)), 0, 163);
 		return rtrim("$class " . ($payload['uuid'] ?? ''));
@@ -29,13 +28,23 @@ final class JobLabel
 	/** Whether the holder may be an earlier delivery of this job, which has not finished. Null: it is unknown. */
 	public static function mayBe(object $job, ?Holder $holder): bool
 	{
-		$queued = $job->job ?? null;
-		if (!$queued instanceof Job || !$queued instanceof JobContract || $queued instanceof FakeJob) {
+		$queued = self::queued($job);
+		if (!$queued instanceof JobContract) {
 			return false;
 		}
 		if ($holder !== null && str_ends_with($holder->label, " {$queued->uuid()}")) {
 			return !$holder->isFinished;
 		}
 		return $queued->attempts() > 1 && ($holder === null || $holder->others > 0);
+	}
+
+	private static function queued(object $job): ?Job
+	{
+		if (($job->job ?? null) instanceof Job) {
+			return $job->job instanceof FakeJob ? null : $job->job;
+		}
+		// A job without InteractsWithQueue does not know its entry in the queue.
+		$running = CallStack::find(Job::class, 'fire');
+		return ($running?->payload()['data']['commandName'] ?? null) === $job::class ? $running : null;
 	}
 }
