@@ -35,7 +35,7 @@ final class Attempt
 			return $next($job);
 		}
 		Hooks::beforeJob();
-		$worker = $grace < INF ? WorkerProcess::current() : null;
+		$worker = WorkerProcess::current();
 		$levels = DatabaseConnections::transactionLevels();
 		// Version 1.0.0 of the extension has no checkpoints, and its guard() interrupts at once.
 		$checkpoints = $this->lock instanceof GuardedMutex
