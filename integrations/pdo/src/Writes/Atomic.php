@@ -33,11 +33,35 @@ final class Atomic
 			return $result;
 		} catch (Throwable $problem) {
 			if ($isNested) {
-				$table->sendIfPossible(["ROLLBACK TO $savepoint", "RELEASE $savepoint"]);
-			} else {
+				try {
+					throw $problem;
+				} finally {
+					// If this throws too, PHP keeps the problem as its cause.
+					self::undo($table, $savepoint, $problem);
+				}
+			}
+			$table->rollBack();
+			if ($table->inTransaction()) {
+				// Galera can answer ROLLBACK with a conflict. PDO then believes in the transaction until a success.
 				$table->rollBack();
 			}
 			throw $problem;
+		}
+	}
+
+	/** A caller may catch the problem and go on. If its transaction is gone, its writes would commit one by one. */
+	private static function undo(FenceTable $table, string $savepoint, Throwable $problem): void
+	{
+		try {
+			$table->send(["ROLLBACK TO $savepoint", "RELEASE $savepoint"]);
+		} catch (PDOException $failure) {
+			if (preg_match(self::NO_SAVEPOINT, $failure->getMessage()) !== 1) {
+				// Such as Galera's conflict, which only one statement hears of.
+				throw $failure;
+			}
+			if (!$problem instanceof PDOException && !$problem instanceof NotInTransactionException) {
+				throw new NotInTransactionException(Once::ENDED);
+			}
 		}
 	}
 
