@@ -4,7 +4,9 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Writes;
 
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception as DbalException;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Writes\Claim;
 use RedisLock\Pdo\Writes\FencedConnection;
 use RedisLock\Pdo\Writes\Scope;
@@ -61,6 +63,11 @@ final class Once
 				}
 			}
 			self::rollBack($db, $level);
+			$saysSo = $problem instanceof DbalException || $problem instanceof NotInTransactionException;
+			if (!$saysSo && $db->getTransactionNestingLevel() < $level) {
+				// A caller that catches its callback's exception would go on without its transaction.
+				throw new NotInTransactionException('once() has lost the transaction of its caller', 0, $problem);
+			}
 			throw $problem;
 		}
 	}

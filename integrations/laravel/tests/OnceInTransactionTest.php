@@ -1,0 +1,46 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use DomainException;
+use Illuminate\Support\Facades\DB;
+use PDOException;
+use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+use RedisLock\Pdo\NotInTransactionException;
+
+final class OnceInTransactionTest extends DatabaseTestCase
+{
+	/** As when the server ends an idle session while the callback waits for an HTTP call, which then fails. */
+	#[TestWith(['pgsql'], 'pgsql')]
+	#[TestWith(['mysql'], 'mysql')]
+	public function testTheCallbacksExceptionDoesNotHideALostConnection(string $kind): void
+	{
+		$this->useDatabase($kind);
+		$write = static fn () => DB::table('counters')->where('id', 1)->increment('n');
+		$fail = function () use ($kind): never {
+			$id = DB::scalar($kind === 'mysql' ? 'SELECT CONNECTION_ID()' : 'SELECT pg_backend_pid()');
+			$this->database->pdo->query($kind === 'mysql' ? "KILL $id" : "SELECT pg_terminate_backend($id)");
+			$this->until(fn () => [] === $this->column($kind === 'mysql'
+				? "SELECT id FROM information_schema.processlist WHERE id = $id"
+				: "SELECT pid FROM pg_stat_activity WHERE pid = $id"));
+			throw new DomainException();
+		};
+		$job = static fn () => DB::transaction(static function () use ($write, $fail): void {
+			Fenced::once('1', $write);
+			try {
+				Fenced::once('2', $fail);
+			} catch (DomainException) {
+			}
+		});
+		try {
+			$this->runSynchronously($job, [Fenced::writes('a')]);
+			$this->fail("The job has succeeded with {$this->database->committed()} writes");
+		} catch (PDOException | NotInTransactionException) {
+		}
+		$this->assertTrue($this->runSynchronously(static fn () => Fenced::once('1', $write), [Fenced::writes('a')]));
+		$this->assertSame([1, 0], [$this->database->committed(), DB::transactionLevel()]);
+	}
+}
