@@ -111,6 +111,10 @@ final class Sweep
 	private function finishes(Worker $worker): bool
 	{
 		if ($worker->hasSaid('read')) {
+			if ($worker === $this->successor) {
+				// Galera refuses its write until its node has applied the holder's. This read waits for that.
+				$this->database->secondNode?->query("SELECT * FROM {$this->database->name}.counters");
+			}
 			$worker->tell('write');
 		}
 		return $worker->hasSaid('done');
