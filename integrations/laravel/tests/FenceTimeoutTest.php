@@ -24,12 +24,15 @@ final class FenceTimeoutTest extends DatabaseTestCase
 			'transaction' => DB::transaction($write),
 			'fencedTransaction' => $job->fencedTransaction($write),
 		};
+		// MySQL does not answer a job's last packet, so the alarm can come after the job. Inside Laravel's delete(), it
+		// would leave the job reserved.
+		$ignoreLateAlarm = fn ($job, $next) => tap($next($job), fn () => pcntl_signal(SIGALRM, SIG_IGN));
 		Artisan::all();
 		$orders = fopen($argv[3], 'r');
 		while ($form = trim((string) fgets($orders))) {
 			if (($child = pcntl_fork()) === 0) {
 				$lock = (new RedisLock\Laravel\Fenced(uniqid()))->fenceWrites($form !== 'fencedTransaction');
-				Queue::push(new App\Jobs\ScriptedJob($work, [$lock], $form));
+				Queue::push(new App\Jobs\ScriptedJob($work, [$ignoreLateAlarm, $lock], $form));
 				Event::listen(fn (Illuminate\Queue\Events\JobProcessing $event) => print 'pid ' . getmypid() . "\n");
 				Artisan::call('queue:work', ['--max-jobs' => 1, '--sleep' => 0, '--timeout' => 600, '--tries' => 1]);
 				posix_kill(getmypid(), SIGKILL);
