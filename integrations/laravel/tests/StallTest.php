@@ -103,7 +103,17 @@ final class StallTest extends ApplicationTestCase
 		$holder = Cache::lock('a', 100, 'shared owner');
 		$this->assertTrue($holder->get());
 		$errors = array_sum(RedisLock::stats()['errors']);
-		$this->server->connect()->must('CLIENT', 'PAUSE', '3000', 'WRITE');
+		$redis = $this->server->connect();
+		$redis->must('CLIENT', 'PAUSE', '99000', 'WRITE');
+		// Ends the stall when a repeat waits in it. Only a repeat has a newer connection than this one.
+		$this->phpProcess('-r', <<<'CODE'
+			($redis = new Redis())->connect('127.0.0.1', (int) $argv[1]);
+			$isRepeat = fn ($client) => $client['id'] > $argv[2] && str_contains($client['flags'], 'b');
+			while (!array_filter($redis->client('list'), $isRepeat)) {
+				usleep(10_000);
+			}
+			$redis->rawCommand('CLIENT', 'UNPAUSE');
+			CODE, (string) $this->server->port, (string) $redis->must('CLIENT', 'ID'));
 		$this->assertFalse(Cache::lock('a', 100, 'shared owner')->get());
 		$this->assertGreaterThan($errors, array_sum(RedisLock::stats()['errors']), 'no try has timed out');
 		$this->assertTrue($holder->release());
