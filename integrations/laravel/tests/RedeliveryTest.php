@@ -19,6 +19,13 @@ use RedisLock\Laravel\Tests\Support\QueueTestCase;
 /** dontRelease() drops a duplicate, but not a job that meets the lock of its own earlier delivery. */
 final class RedeliveryTest extends QueueTestCase
 {
+	protected function setUp(): void
+	{
+		parent::setUp();
+		// A forced release is not repeated after a timeout.
+		config(['redislock.timeout' => 30]);
+	}
+
 	protected function tearDown(): void
 	{
 		ScriptedJob::$scripts = [];
