@@ -24,6 +24,11 @@ wait_until(fn () => !$client->inspect(session_lock($informedId))['held'], 'it is
 [$finishConfirmed] = $confirmed->pause($confirmedId = $confirmed->visit(), 'add,pause');
 $watched->settle();
 
+// The other sentinels undo a failover if its leader has not told them within four of their publish-periods.
+foreach (redis_is_before('7.0') ? [] : array_slice($watched->sentinels, 1) as $sentinel) {
+	$sentinel->connect()->must('SENTINEL', 'DEBUG', 'publish-period', 30_000);
+}
+
 // The sentinels cannot demote the old master, so those seconds last as long as the test needs them.
 $redis->must('ACL', 'SETUSER', 'default', '-slaveof', '-replicaof');
 $new = $watched->failOver();
