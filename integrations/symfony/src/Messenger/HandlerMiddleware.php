@@ -5,6 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger;
 
 use Closure;
+use Psr\Log\LoggerInterface;
+use Psr\Log\NullLogger;
 use ReflectionFunction;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
@@ -34,6 +36,7 @@ final class HandlerMiddleware implements MiddlewareInterface
 {
 	public function __construct(
 		private readonly LockMiddleware $locks,
+		private readonly ?LoggerInterface $logger,
 		private readonly HandlersLocatorInterface $handlers,
 	) {
 	}
@@ -52,9 +55,9 @@ final class HandlerMiddleware implements MiddlewareInterface
 		if ($takers === [] && $handlers !== []) {
 			return $stack->next()->handle($envelope->with($withoutLock), $stack);
 		}
-		$next = static function (Envelope $envelope) use ($stack, $handlers, $takers, $withoutLock): Envelope {
+		$next = function (Envelope $envelope) use ($stack, $handlers, $takers, $withoutLock): Envelope {
 			// handle_message skips the handlers that have run.
-			$envelope = $takers === $handlers ? $envelope : self::handleEach($envelope, $handlers, $withoutLock);
+			$envelope = $takers === $handlers ? $envelope : $this->handleEach($envelope, $handlers, $withoutLock);
 			return $stack->next()->handle($envelope, $stack);
 		};
 		return $envelope->last(AckStamp::class) === null ? self::handleAtOnce($envelope, $next) : $next($envelope);
@@ -80,15 +83,16 @@ final class HandlerMiddleware implements MiddlewareInterface
 	 *
 	 * @param array<HandlerDescriptor> $handlers
 	 */
-	private static function handleEach(Envelope $envelope, array $handlers, HandlerArgumentsStamp $without): Envelope
+	private function handleEach(Envelope $envelope, array $handlers, HandlerArgumentsStamp $without): Envelope
 	{
 		$with = $envelope->last(HandlerArgumentsStamp::class) ?? $without;
 		$problems = [];
 		foreach ($handlers as $handler) {
 			$envelope = $envelope->with(self::takesLock($handler) ? $with : $without);
+			$middleware = new HandleMessageMiddleware(new HandlersLocator(['*' => [$handler]]));
+			$middleware->setLogger($this->logger ?? new NullLogger());
 			try {
-				$envelope = (new HandleMessageMiddleware(new HandlersLocator(['*' => [$handler]])))
-					->handle($envelope, new StackMiddleware());
+				$envelope = $middleware->handle($envelope, new StackMiddleware());
 			} catch (HandlerFailedException $failure) {
 				$problems += $failure->getWrappedExceptions();
 			}
