@@ -41,7 +41,7 @@ same('ended', $scene->outcome(), 'the whole session of a member belongs to the j
 
 foreach (['', '--foreground'] as $mode) {
 	$scene = new Scene(Scene::run($mode) . ' setsid --fork --wait sh worker');
-	$scene->worker();
+	await_sleep($scene->worker());
 	$parent = (int) explode(' ', strrchr(file_get_contents("/proc/{$scene->worker()}/stat"), ')'))[2];
 	signal_process($scene->pid, SIGTERM);
 	$scene->awaitSignal();
@@ -54,7 +54,7 @@ foreach (['', '--foreground'] as $mode) {
 $script = 'env --default-signal=INT bash -c \'"$@"; : >next\' bash ';
 foreach (['flock' => 'flock file', 'run' => Scene::run()] as $name => $locker) {
 	$scene = new Scene("$script $locker sh -c 'echo \$\$ >pid; exec cat gate'", terminal: true);
-	$scene->worker();
+	await_sleep($scene->worker(), $scene->pid);
 	fwrite($scene->pipes[0], "\x03");
 	$seen = [$scene->status(), file_exists("$scene->folder/next"), is_free($scene->name)];
 	same([130, false, true], $seen, "$name: Ctrl-C at a terminal");

@@ -14,7 +14,7 @@ if ($status !== 0) {
 <?php
 require __DIR__ . '/scene.inc';
 
-$child = fn (int $pid): int => (int) file_get_contents("/proc/$pid/task/$pid/children");
+$child = fn (int $pid, int $i = 0): int => (int) explode(' ', file_get_contents("/proc/$pid/task/$pid/children"))[$i];
 // Without --mount-proc, /proc shows the ids of the outer namespace.
 foreach (['--mount-proc', ''] as $proc) {
 	$start = "unshare --map-root-user --pid --fork --kill-child $proc " . Scene::run('--ttl 4');
@@ -22,6 +22,8 @@ foreach (['--mount-proc', ''] as $proc) {
 		$scene = new Scene("$start sh -c '$script'");
 		$scene->worker();
 		if ($status === 143) {
+			// The worker's own id is that of its namespace. The first child of `run` is the watchdog.
+			await_sleep($child($child($child($scene->pid), 1)));
 			signal_process($child($scene->pid), SIGTERM);
 			$scene->awaitSignal();
 		}

@@ -19,6 +19,8 @@ check($scene->works(), 'the daemon neither keeps the lock nor ends');
 
 $scene = new Scene(Scene::run('--at-least 600') . ' sh -c "sh worker & exit 0"');
 $scene->status();
+// One that opens its gate after finish() would wait there for ever.
+$scene->worker();
 $scene->finish();
 wait_until(fn () => client()->inspect($scene->name, details: true)['minHold'], '--at-least outlasts a child');
 
@@ -26,6 +28,7 @@ wait_until(fn () => client()->inspect($scene->name, details: true)['minHold'], '
 $pipeline = Scene::run() . ' sh -c "sh worker >/dev/null 2>&1 & echo out" 2>&1 | cat';
 $scene = new Scene('sh -c ' . escapeshellarg($pipeline));
 same([0, "out\n", false], [$scene->status(), $scene->log(), is_free($scene->name)], 'a reader of the output goes on');
+$scene->worker();
 $scene->finish();
 wait_until_free($scene->name, seconds: 20.0);
 
@@ -33,7 +36,7 @@ wait_until_free($scene->name, seconds: 20.0);
 $scene = new Scene('env --ignore-signal=CHLD ' . Scene::run() . ' sh -c "exit 3"');
 same([3, true], [$scene->status(), is_free($scene->name)], 'SIGCHLD is ignored');
 $scene = new Scene('env --block-signal ' . Scene::run() . ' sh worker');
-$scene->worker();
+await_sleep($scene->worker());
 signal_process($scene->pid, SIGTERM);
 $scene->awaitSignal();
 $scene->finish();
@@ -50,7 +53,7 @@ check(str_ends_with($scene->log(), "reader ends\n"), 'the reader got no signal',
 // At a terminal.
 $scene = new Scene(Scene::run('--ttl 4') . ' sh -c \'read a; echo $a >typed; sh worker; true\'', terminal: true);
 fwrite($scene->pipes[0], "text\n");
-$scene->worker();
+await_sleep($scene->worker());
 same("text\n", file_get_contents("$scene->folder/typed"), 'the command reads the terminal');
 fwrite($scene->pipes[0], "\x03");
 $scene->awaitSignal();
@@ -78,8 +81,9 @@ same([130, true], [$scene->status(), is_free($scene->name)], 'and frees the lock
 
 // open_basedir hides /proc, and the program.
 $hidden = ['open_basedir' => dirname(tool_program(), 2) . ':' . tool_classes()];
-$scene = new Scene(Scene::run('--ttl 4', $hidden) . SHELL);
-$scene->worker();
+// With a shorter lease, a pause of Redis would cause a warning.
+$scene = new Scene(Scene::run('--ttl 8', $hidden) . SHELL);
+await_sleep($scene->worker());
 signal_process($scene->pid, SIGTERM);
 $scene->awaitSignal();
 same('locked', $scene->outcome(), 'without /proc, the lock lasts as long as the process group');

@@ -10,6 +10,17 @@ function process_state(int $pid): string
 	return trim(substr((string) strrchr((string) @file_get_contents("/proc/$pid/stat"), ')'), 2, 1), 'ZX');
 }
 
+/**
+ * Before a signal to a shell. One that is on its way into `read` would not run its trap until a line comes, and one
+ * that has yet to wait for its command would end without it.
+ */
+function await_sleep(int ...$pids): void
+{
+	foreach ($pids as $pid) {
+		wait_until(fn () => process_state($pid) === 'S', "process $pid sleeps");
+	}
+}
+
 /** Refuses the ids 0 and 1, with which kill() would hit the test's own group or every process. */
 function signal_process(int $pid, int $signal): void
 {
@@ -120,7 +131,10 @@ final class Scene
 			signal_process(-$this->pid, SIGKILL);
 			$this->status();
 		}
-		array_map(unlink(...), glob("$this->folder/*"));
-		rmdir($this->folder);
+		// A worker that has outlived flock may note its signal only now.
+		wait_until(function (): bool {
+			array_map(unlink(...), glob("$this->folder/*"));
+			return @rmdir($this->folder);
+		}, 'the folder is gone');
 	}
 }

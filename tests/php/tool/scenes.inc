@@ -26,7 +26,7 @@ function play(string $line, bool $isOurs, bool $returns): array
 {
 	$scenes = array_map(fn () => new Scene(OPEN_FOLDER . $line), EVENTS);
 	foreach ($scenes as $event => $scene) {
-		$scene->worker();
+		await_sleep($scene->worker());
 		$holder = $scene->pid;
 		if ($returns) {
 			same(0, $scene->status(), "$line: the caller goes on when the command ends");
@@ -52,13 +52,13 @@ function compare_with_flock(string $shape, string $command): void
 		check(!flock_is_free($scene) || wait_until(fn () => !$scene->works(), 'it dies'), "flock, $shape, $event");
 	}
 	$tables = [];
+	// A call of `run` gets a quarter of the lease. After a longer pause of Redis, no background process takes over.
 	foreach (['', '--foreground'] as $mode) {
-		$tables[$mode] = play(Scene::run("--ttl 4 --kill-after 0.1 $mode") . " $command", true, $returns);
+		$tables[$mode] = play(Scene::run("--ttl 8 --kill-after 0.1 $mode") . " $command", true, $returns);
 	}
-	foreach ($tables as $mode => $scenes) {
+	foreach ($tables as $scenes) {
 		$scenes['TERM']->awaitSignal();
 		$scenes['group TERM']->awaitSignal();
-		wait_until(fn () => !$scenes['lost']->works(), "$shape $mode: a lost lock ends the worker");
 	}
 	// All at once, because each waits for a renewal.
 	$left = $outcomes = [];
@@ -69,6 +69,8 @@ function compare_with_flock(string $shape, string $command): void
 				$now = $left[$mode][$event] = redis()->must('PTTL', lock_key($scene->name));
 				$outcomes[$mode][$event] ??= match (true) {
 					!$scene->works() => 'ended',
+					// It finds out with its next renewal.
+					$event === 'lost' => null,
 					$now < 0 => 'overlap',
 					default => $now > $before ? 'locked' : null,
 				};
@@ -93,7 +95,7 @@ function compare_ctrl_c(string $shape, string $command): void
 	$lockers = ['flock' => 'flock -n file', 'run' => Scene::run(), 'run --foreground' => Scene::run('--foreground')];
 	$scenes = array_map(fn (string $locker) => new Scene("$script $locker $command"), $lockers);
 	foreach ($scenes as $scene) {
-		$scene->worker();
+		await_sleep($scene->worker(), $scene->pid);
 		signal_process(-$scene->pid, SIGINT);
 	}
 	foreach ($scenes as $locker => $scene) {
