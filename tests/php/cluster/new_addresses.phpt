@@ -62,7 +62,16 @@ $client = new RedisLock\Client($dsn, prefix());
 $addresses[1]->onConnect('close', times: 0);
 $late = $proxy($cluster->nodes[0]);
 $first = fn () => (new RedisLock\Client($late->tcpDsn(), prefix(), timeout: 0.3))->lock($names[1])->acquire();
-throws(RedisLock\FailureException::class, $first, 'the first master that a worker hears of is down');
+// A pause can use up the short timeout before the worker has heard of that master.
+$untilMet = fn () => wait_until(function () use ($first, $addresses): bool {
+	try {
+		$first();
+		return true;
+	} catch (RedisLock\FailureException $failure) {
+		return $addresses[1]->count('connection') > 0 ? throw $failure : false;
+	}
+}, 'the worker connects to its master');
+throws(RedisLock\FailureException::class, $untilMet, 'the first master that a worker hears of is down');
 $addresses = $move();
 $locksEverywhere(new RedisLock\Client($late->tcpDsn(), prefix(), timeout: 30.0), 'that worker asks its DSN again');
 

@@ -20,9 +20,10 @@ if ($seesClose) {
 	$proxy->clear();
 }
 
-$proxy->onReply('release', 'cut');
+// Not the answer to a release that cleans up after the acquire above: nobody has waited for that.
+$proxy->onReply('release', 'cut', contains: lock_key('other job'));
 $client = $proxy->client(timeout: $seesClose ? 30.0 : 3.0);
-failure(true, fn () => $client->release('job', 'token'), 'a lost answer to a release', 'release was sent');
+failure(true, fn () => $client->release('other job', 'token'), 'a lost answer to a release', 'release was sent');
 
 $server->connect()->must('CONFIG', 'SET', 'maxmemory', 1);
 failure(false, fn () => $server->client(timeout: 30.0)->lock('job')->acquire(), 'an error reply', 'OOM');

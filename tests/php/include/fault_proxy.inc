@@ -253,7 +253,7 @@ final class FaultProxy
 		$seen['granted'] || throw new RuntimeException("the proxy waited $seconds s in vain for $count $for $name: $seen[value]");
 	}
 
-	/** How many commands of this name have arrived since forget(). */
+	/** How many commands of this name have arrived since forget(). 'connection': how many connections. */
 	public function count(string $name = '*'): int
 	{
 		return $this->ask('count', name: $name);

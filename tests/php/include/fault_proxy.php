@@ -433,6 +433,7 @@ final class Proxy
 		// Before the rule is asked: it may want to close the new one.
 		$link = $this->links[$this->linkCount] = new Link($this->linkCount, $client);
 		$this->linkCount++;
+		$this->arrived['connection'] = ($this->arrived['connection'] ?? 0) + 1;
 		$rule = $this->rule('connect', '', '');
 		switch ($rule?->do) {
 			case null:

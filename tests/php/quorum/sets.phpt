@@ -84,9 +84,10 @@ same([], array_filter($names, fn ($name) => $third[$name] <= $second[$name]), 'w
 same(true, $set->release(), 'and it is released');
 
 // Each round fits into the lease, and both together do not.
+// The first leaves room for a pause, because a first grant that is too late is asked for again.
 foreach ($proxies as $proxy) {
-	$proxy->onReply('*', 'delay', times: 1, contains: $quorum->prefix . 'slow a', ms: 2000);
-	$proxy->onReply('*', 'delay', times: 1, skip: 1, contains: $quorum->prefix . 'slow b', ms: 2000);
+	$proxy->onReply('*', 'delay', times: 1, contains: $quorum->prefix . 'slow a', ms: 1000);
+	$proxy->onReply('*', 'delay', times: 1, skip: 1, contains: $quorum->prefix . 'slow b', ms: 3000);
 }
 $slow = $client->locks(['slow a', 'slow b', 'slow c'], 3.5);
 throws(RedisLock\LostException::class, $slow->acquire(...), 'a lease that is too short is no contention', 'lease');

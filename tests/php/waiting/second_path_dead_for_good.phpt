@@ -18,11 +18,14 @@ $cases = [
 foreach ($cases as $case => $break) {
 	$queue = new Queue();
 	$proxy = FaultProxy::before($queue->server);
-	$holder = $queue->server->client(prefix())->lock('job', 2.0);
+	$holder = $queue->server->client(prefix())->lock('job', 600.0);
 	$fence = $holder->acquire();
 	$holder->detach();
 	$break($proxy);
 	$waiter = $queue->waiter('w1', wait: 20.0, client: ['servers' => $proxy->dsn(), 'timeout' => 0.3]);
+	// The lease ends only when the waiter has met the fault, however late that has started.
+	$proxy->waitArrived('poke', 1);
+	$queue->redis->must('PEXPIRE', lock_key('job'), 500);
 	$got = $waiter->hear();
 	check($got['fence'] > $fence, "$case: it gets the lock", got: $got);
 	between(0.0, 15.0, $got['waited'], "$case: before the end of its wait");
