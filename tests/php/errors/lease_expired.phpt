@@ -44,9 +44,16 @@ foreach ($kinds as $kind => $make) {
 	lost(false, fn () => $lock->synchronized(fn () => $client->forceRelease($name)), $name);
 }
 
-$lock = $client->lock('renewed', 0.2, renewFor: 0.2);
-$lock->acquire(30.0);
-wait_until(fn () => !$lock->isHeld(), 'renewFor is over');
+// If a pause keeps the renewal from Redis, the lock ends for another reason. The next lease is longer.
+$ttl = 0.1;
+$lock = wait_until(function () use ($client, &$ttl): ?RedisLock {
+	$ttl *= 2;
+	$lock = $client->lock("renewed $ttl", $ttl, renewFor: $ttl);
+	$lock->acquire(30.0);
+	wait_until(fn () => !$lock->isHeld(), 'the lease is over');
+	$lost = throws(RedisLock\LostException::class, $lock->assertHeld(...), 'the lease is over');
+	return preg_match('/does not renew it|not ours any more/', (string) $lost?->getMessage()) ? null : $lock;
+}, 'renewFor is over');
 lost(true, $lock->assertHeld(...), 'renewFor');
 done();
 --EXPECTF--
