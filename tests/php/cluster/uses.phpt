@@ -19,8 +19,13 @@ check_uses($cluster->dsn(query: $seeds), '{user:7}:mail', $cluster->connect(...)
 
 $client = $cluster->client();
 check($client->lock('a{b')->acquire() > 0, 'a name with only an opening brace has one slot');
-$calls = fn (): int => array_sum(array_map(fn (RedisServer $node) => array_sum($node->connect()->calls()), $cluster->nodes));
-$before = $calls();
+$calls = function () use ($cluster): array {
+	$all = array_map(fn (RedisServer $node) => $node->connect()->calls(), $cluster->nodes);
+	$tables = array_sum([...array_column($all, 'cluster|slots'), ...array_column($all, 'cluster')]);
+	return [array_sum(array_map(array_sum(...), $all)) - $tables, $tables];
+};
+$begin = hrtime(true);
+[$before, $tablesBefore] = $calls();
 foreach (['a}b', '}', '{}a', 'a{}b'] as $name) {
 	throws(ValueError::class, fn () => $client->lock($name)->acquire(), "acquire $name", '}');
 	throws(ValueError::class, fn () => $client->lock($name)->attach('token'), "attach $name", '}');
@@ -28,8 +33,11 @@ foreach (['a}b', '}', '{}a', 'a{}b'] as $name) {
 	throws(ValueError::class, fn () => $client->forceRelease($name), "forceRelease $name", '}');
 	throws(ValueError::class, fn () => $client->inspect($name), "inspect $name", '}');
 }
-same($before, $calls(), 'nothing was sent');
+[$after, $tables] = $calls();
+same($before, $after, 'nothing was sent');
+// The slot table is good for a second, and that second may end at any moment.
+between(0, ceil((hrtime(true) - $begin) / 1e9), $tables - $tablesBefore, 'but a question for an old slot table');
 done();
 ?>
 --EXPECT--
-97 checks passed
+98 checks passed

@@ -28,9 +28,11 @@ $lock = fn (float $connectTimeout) => (new RedisLock\Client(
 	"redis://redis.test:$server->port", prefix(), connectTimeout: $connectTimeout, timeout: 10.0, persistent: false,
 ))->lock('job');
 
+$begin = hrtime(true);
 throws(RedisLock\ConnectionException::class, fn () => $lock(0.05)->acquire(), 'no answer in time');
 throws(RedisLock\ConnectionException::class, fn () => $lock(0.05)->acquire(), 'nor for the next one', 'no connection within');
-same($before + 1, $threads(), 'both wait for the same look-up');
+// After a second without an answer, the question is sent once more.
+between(1, hrtime(true) - $begin < 1e9 ? 1 : 2, $threads() - $before, 'both wait for the same look-up');
 $asked = fn (): int => wait_until(fn () => $names->ask(false) ?: null, 'the thread has sent its question');
 $asked();
 same(1, $names->ask(true), 'one name was asked for');

@@ -84,7 +84,14 @@ foreach ($ends as $how => [$end, $status]) {
 	$worker->signal('USR1');
 	same('in the handler', $worker->hear(), "$how, woken: it is interrupted");
 	same(true, $holder->release(), "$how, woken: the holder gives the lock back");
-	$reservation = $redis->must('GET', lock_key('job'));
+	// From the monitor, because the reservation itself lasts only half a second.
+	$redis->must('PING', "$how is released");
+	$reservation = null;
+	while (!str_contains($command = $monitor->read(), "$how is released")) {
+		if (preg_match('/ "SET" "' . preg_quote(lock_key('job'), '/') . '" "(handoff:[^"]*)"/', $command, $found)) {
+			$reservation ??= $found[1];
+		}
+	}
 	check(str_starts_with((string) $reservation, 'handoff:'), "$how, woken: to the one that is interrupted", value: $reservation);
 	$worker->tell('go on');
 	same(['output' => '', 'status' => $status], $worker->end(), "$how, woken: it ends in its handler");

@@ -8,7 +8,8 @@ redislock
 <?php
 require __DIR__ . '/../include/fault_proxy.inc';
 
-$server = RedisServer::start();
+// Whoever meets a reservation cuts it to 500 ms with PEXPIRE. Here those are seconds, so that it outlasts a pause.
+$server = RedisServer::start(['rename-command' => ['PEXPIRE', 'UNUSED', '--rename-command', 'EXPIRE', 'PEXPIRE']]);
 $redis = $server->connect();
 $proxy = FaultProxy::before($server);
 $client = $proxy->client();

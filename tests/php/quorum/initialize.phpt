@@ -18,8 +18,12 @@ foreach ([3, 5] as $count) {
 
 	// A new quorum refuses everything that grants.
 	same(array_fill(0, $count, null), $states(), "$on: new servers know nothing");
+	$begin = hrtime(true);
 	foreach (['acquire()' => fn () => $client->lock('job')->acquire(), 'synchronized()' => fn () => $client->lock('job')->synchronized(fn () => print("called\n")), 'inspect()' => fn () => $client->inspect('job')] as $name => $call) {
-		throws(RedisLock\QuorumException::class, $call, "$on: a new quorum refuses $name", SITS_OUT . ' 180 s', 'for a new deployment call initializeQuorum()');
+		$advice = 'for a new deployment call initializeQuorum()';
+		$error = throws(RedisLock\QuorumException::class, $call, "$on: a new quorum refuses $name", $advice);
+		preg_match('/' . SITS_OUT . ' (\d+) s/', show($error), $left);
+		between(180 - (hrtime(true) - $begin) / 1e9, 180, (int) ($left[1] ?? 0), "$on: $name: 180 s at first");
 	}
 	same(0, $quorum->held('job'), "$on: nothing was granted");
 	$begin = hrtime(true);
@@ -108,4 +112,4 @@ check((new RedisLock('job'))->acquire() > 0, 'redislock.servers can name a quoru
 done();
 ?>
 --EXPECT--
-82 checks passed
+88 checks passed
