@@ -18,7 +18,7 @@ require __DIR__ . '/scene.inc';
 mt_srand(1);
 for ($round = 1; $round <= 20; $round++) {
 	$scene = new Scene(Scene::run() . ' setsid --fork --wait sh worker');
-	$scene->worker();
+	await_sleep($scene->worker());
 	signal_process($scene->pid, SIGTERM);
 	$scene->awaitSignal();
 	usleep(mt_rand(0, 8000));
