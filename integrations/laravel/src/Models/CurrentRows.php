@@ -11,6 +11,7 @@ use Illuminate\Database\Eloquent\Model;
 use Illuminate\Support\Facades\Log;
 use Illuminate\Support\Str;
 use PDO;
+use RedisLock\Laravel\Loss\DatabaseConnections;
 use ReflectionProperty;
 use WeakMap;
 
@@ -53,7 +54,13 @@ final class CurrentRows implements ConnectionResolverInterface
 		$this->mayReconnect = $isRestored;
 		Model::setConnectionResolver($this);
 		try {
-			return self::hasMoved($model) ? throw new UnreachableOrigin() : [$callback()];
+			// A model that overrides getConnection() does not ask its resolver.
+			array_map($this->makeCurrent(...), DatabaseConnections::open());
+			// The properties of a model that was never read hold only the defaults of its class.
+			if (($model->exists && self::hasMoved($model)) || $this->hasLeftOrigin($model->getConnection())) {
+				throw new UnreachableOrigin();
+			}
+			return [$callback()];
 		} catch (UnreachableOrigin) {
 			self::warn($model);
 			return null;
@@ -129,14 +136,7 @@ final class CurrentRows implements ConnectionResolverInterface
 	{
 		$name ??= $this->getDefaultConnection();
 		$db = is_string($name) ? $this->connectionToOrigin($name) : $this->resolver->connection($name);
-		if ($db instanceof Connection && !isset($this->replicas[spl_object_id($db)])) {
-			// Laravel reads a model from the primary, but its relations from a replica.
-			$this->replicas[spl_object_id($db)] = [$db, $db->getRawReadPdo()];
-			$db->setReadPdo(null);
-			if ($db->transactionLevel() > 0 && in_array($db->getDriverName(), ['mysql', 'mariadb'], true)) {
-				self::lockReads($db);
-			}
-		}
+		$this->makeCurrent($db);
 		return $db;
 	}
 
@@ -149,6 +149,24 @@ final class CurrentRows implements ConnectionResolverInterface
 	public function setDefaultConnection($name): void
 	{
 		$this->resolver->setDefaultConnection($name);
+	}
+
+	private function makeCurrent(ConnectionInterface $db): void
+	{
+		if ($db instanceof Connection && !isset($this->replicas[spl_object_id($db)])) {
+			// Laravel reads a model from the primary, but its relations from a replica.
+			$this->replicas[spl_object_id($db)] = [$db, $db->getRawReadPdo()];
+			$db->setReadPdo(null);
+			if ($db->transactionLevel() > 0 && in_array($db->getDriverName(), ['mysql', 'mariadb'], true)) {
+				self::lockReads($db);
+			}
+		}
+	}
+
+	private function hasLeftOrigin(Connection $db): bool
+	{
+		$name = array_search($db, DatabaseConnections::open(), true);
+		return $name !== false && isset($this->origins[$name]) && !$this->origins[$name]->matches($db);
 	}
 
 	private function connectionToOrigin(string $name): ConnectionInterface
