@@ -81,6 +81,15 @@ final class Collections
 		if ($suspects === [] && count($stored) === count($known)) {
 			return;
 		}
+		$unflushed = [];
+		foreach ($known as $id => $member) {
+			$class = $this->manager->getClassMetadata($member::class);
+			foreach ($this->unit->getOriginalEntityData($member) as $field => $loaded) {
+				if ($class->isSingleValuedAssociation($field) && $class->getFieldValue($member, $field) !== $loaded) {
+					$unflushed[] = [$class, $id, $field, $class->getFieldValue($member, $field)];
+				}
+			}
+		}
 		// Doctrine's own query decides, because it knows the filters, the order and indexBy.
 		$fresh = $new = [];
 		foreach ($this->load($owner, $items) as $index => $member) {
@@ -90,6 +99,13 @@ final class Collections
 				$new[] = $member;
 			}
 			unset($suspects[$id]);
+		}
+		foreach ($unflushed as [$class, $id, $field, $target]) {
+			// The query puts back an eager reference that the application has removed.
+			$class->setFieldValue($known[$id], $field, $target);
+			if ($target === $owner && $field === (((array) $items->getMapping())['mappedBy'] ?? null)) {
+				unset($suspects[$id]);
+			}
 		}
 		if ($new !== [] || $suspects !== []) {
 			self::merge($items, $fresh, self::byObject($new), self::byObject($suspects), self::byObject($known));

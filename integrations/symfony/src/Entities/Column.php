@@ -89,7 +89,8 @@ final class Column
 			return true;
 		}
 		// A type that encrypts never writes the same text twice.
-		return $this->isSameValue($written, self::text($this->toDatabase($loaded))) || self::isCopy($loaded, $value);
+		$read = self::text($this->toDatabase($loaded));
+		return $this->isSameValue($written, $read, $read !== $stored) || self::isCopy($loaded, $value);
 	}
 
 	/** The same for each spelling of an id that we know. */
@@ -129,7 +130,8 @@ final class Column
 		return is_resource($stored) ? stream_get_contents($stored, offset: 0) : $stored;
 	}
 
-	private function isSameValue(mixed $written, mixed $read): bool
+	/** @param bool $mayBeSorted a database that sorts the keys of JSON also adds blanks. Otherwise their order counts */
+	private function isSameValue(mixed $written, mixed $read, bool $mayBeSorted): bool
 	{
 		if (!is_scalar($written) || !is_scalar($read)) {
 			return $written === $read;
@@ -142,7 +144,8 @@ final class Column
 			is_float($read) => (float) $text === $read,
 			$this->type instanceof Types\DecimalType, $name === 'number' => $this->isRounded($text, (string) $read),
 			($this->type instanceof Types\JsonType || str_contains($name, 'json')) && json_decode($text) !== null =>
-				self::sorted(json_decode($text, true)) === self::sorted(json_decode((string) $read, true)),
+				self::normal(json_decode($text, true), $mayBeSorted)
+					=== self::normal(json_decode((string) $read, true), $mayBeSorted),
 			str_starts_with($name, 'datetimetz') && date_create($text) !== false =>
 				date_create($text) == date_create((string) $read),
 			default => $this->key($text) === $this->key($read),
@@ -151,8 +154,9 @@ final class Column
 
 	private function isRounded(string $written, string $read): bool
 	{
-		// The column may have more digits than its mapping says.
-		$scale = max((int) ($this->mapping['scale'] ?? 0), strlen((string) strstr($read, '.')) - 1);
+		// The column may have more digits than its mapping says. Without a scale, it may keep them all.
+		$digits = static fn (string $number): int => strlen(strstr($number, '.') ?: '.') - 1;
+		$scale = max((int) ($this->mapping['scale'] ?? $digits($written)), $digits($read));
 		return self::units($written, $scale) === self::units($read, $scale);
 	}
 
@@ -172,14 +176,16 @@ final class Column
 		return $part[1] === '-' && $digits !== '' ? "-$digits" : $digits;
 	}
 
-	private static function sorted(mixed $json): mixed
+	private static function normal(mixed $json, bool $sort): mixed
 	{
 		if (!is_array($json)) {
 			// A database may write 1.0e+3 as 1000.
 			return is_float($json) && abs($json) < 2 ** 62 && $json === floor($json) ? (int) $json : $json;
 		}
-		ksort($json, SORT_STRING);
-		return array_map(self::sorted(...), $json);
+		if ($sort) {
+			ksort($json, SORT_STRING);
+		}
+		return array_map(static fn (mixed $one): mixed => self::normal($one, $sort), $json);
 	}
 
 	private static function isCopy(mixed $loaded, mixed $value): bool
