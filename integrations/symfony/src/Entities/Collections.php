@@ -21,6 +21,9 @@ final class Collections
 {
 	private readonly UnitOfWork $unit;
 
+	/** @var list<array{ClassMetadata<object>, object, string, mixed}>|null */
+	private ?array $unflushed = null;
+
 	/** @param array<int, object> $changed the entities whose rows have changed, by object id */
 	public function __construct(private readonly EntityManagerInterface $manager, private readonly array $changed)
 	{
@@ -81,35 +84,46 @@ final class Collections
 		if ($suspects === [] && count($stored) === count($known)) {
 			return;
 		}
-		$unflushed = [];
-		foreach ($known as $id => $member) {
-			$class = $this->manager->getClassMetadata($member::class);
-			foreach ($this->unit->getOriginalEntityData($member) as $field => $loaded) {
-				if ($class->isSingleValuedAssociation($field) && $class->getFieldValue($member, $field) !== $loaded) {
-					$unflushed[] = [$class, $id, $field, $class->getFieldValue($member, $field)];
-				}
-			}
-		}
+		$this->unflushed ??= $this->unflushedReferences();
 		// Doctrine's own query decides, because it knows the filters, the order and indexBy.
 		$fresh = $new = [];
 		foreach ($this->load($owner, $items) as $index => $member) {
 			$id = $key->ofId($this->idOf($member, $key));
 			$fresh[$index] = $known[$id] ?? $member;
 			if (!isset($known[$id])) {
-				$new[] = $member;
+				$new[spl_object_id($member)] = $member;
 			}
 			unset($suspects[$id]);
 		}
-		foreach ($unflushed as [$class, $id, $field, $target]) {
-			// The query puts back an eager reference that the application has removed.
-			$class->setFieldValue($known[$id], $field, $target);
-			if ($target === $owner && $field === (((array) $items->getMapping())['mappedBy'] ?? null)) {
-				unset($suspects[$id]);
+		$suspects = self::byObject($suspects);
+		$mappedBy = ((array) $items->getMapping())['mappedBy'] ?? null;
+		foreach ($this->unflushed as [$class, $entity, $field, $target]) {
+			// The query puts back eager and one-to-one references, also those of the entities that it joins.
+			$class->setFieldValue($entity, $field, $target);
+			if ($field === $mappedBy && $target === $owner) {
+				unset($suspects[spl_object_id($entity)]);
+			} elseif ($field === $mappedBy) {
+				unset($new[spl_object_id($entity)]);
 			}
 		}
 		if ($new !== [] || $suspects !== []) {
-			self::merge($items, $fresh, self::byObject($new), self::byObject($suspects), self::byObject($known));
+			self::merge($items, $fresh, $new, $suspects, self::byObject($known));
 		}
+	}
+
+	/** @return list<array{ClassMetadata<object>, object, string, mixed}> each with its entity, field and target */
+	private function unflushedReferences(): array
+	{
+		$unflushed = [];
+		foreach (array_merge(...array_map(array_values(...), array_values($this->unit->getIdentityMap()))) as $entity) {
+			$class = $this->manager->getClassMetadata($entity::class);
+			foreach ($this->unit->getOriginalEntityData($entity) as $field => $loaded) {
+				if ($class->isSingleValuedAssociation($field) && $class->getFieldValue($entity, $field) !== $loaded) {
+					$unflushed[] = [$class, $entity, $field, $class->getFieldValue($entity, $field)];
+				}
+			}
+		}
+		return $unflushed;
 	}
 
 	/** @return array<string, mixed> with the fields that the key refers to, which an old schema may have outside the id */
@@ -154,13 +168,14 @@ final class Collections
 	): void {
 		// The inner collection schedules no write and no removal of an orphan.
 		$inner = $items->unwrap();
+		$before = $inner->toArray();
 		// Before the removals, so that no new member gets the key of an old one.
-		foreach (array_diff_key($new, self::byObject($inner->toArray())) as $member) {
+		foreach (array_diff_key($new, self::byObject($before)) as $member) {
 			$inner->add($member);
 		}
 		$members = array_filter($inner->toArray(), static fn (object $one): bool => !isset($gone[spl_object_id($one)]));
 		$mapping = (array) $items->getMapping();
-		if (isset($mapping['indexBy']) || ($mapping['orderBy'] ?? []) !== []) {
+		if ($members !== $before && (isset($mapping['indexBy']) || ($mapping['orderBy'] ?? []) !== [])) {
 			$members = self::arranged($members, $fresh, isset($mapping['indexBy']));
 		}
 		// A flush writes the difference from the snapshot, which must therefore be what is stored.

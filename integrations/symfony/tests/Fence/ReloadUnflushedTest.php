@@ -1,0 +1,93 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests\Fence;
+
+use Doctrine\ORM\Mapping\Driver\AttributeDriver;
+use Doctrine\ORM\Tools\SchemaTool;
+use PHPUnit\Framework\Attributes\Group;
+use RedisLock\Symfony\Tests\Fence\Depot\NotGone;
+use RedisLock\Symfony\Tests\Fence\Library\Book;
+use RedisLock\Symfony\Tests\Fence\Library\Cover;
+use RedisLock\Symfony\Tests\Fence\Library\Shelf;
+
+/** The comparison of a collection leaves the sender's changes alone. */
+#[Group('fence')]
+final class ReloadUnflushedTest extends FenceTestCase
+{
+	private Shop $app;
+
+	protected function setUp(): void
+	{
+		$this->app = $this->shop('sqlite');
+		$entities = $this->app->entities;
+		$configuration = $entities->getConfiguration();
+		$configuration->getMetadataDriverImpl()->getDriver()
+			->addDriver(new AttributeDriver([__DIR__ . '/Library'], true), __NAMESPACE__ . '\Library');
+		$configuration->addFilter('gone', NotGone::class);
+		$classes = array_map($entities->getClassMetadata(...), [Shelf::class, Book::class, Cover::class]);
+		$isNative = method_exists($configuration, 'isNativeLazyObjectsEnabled')
+			&& $configuration->isNativeLazyObjectsEnabled();
+		if (!$isNative) {
+			$entities->getProxyFactory()->generateProxyClasses($classes);
+		}
+		array_map($this->app->other->exec(...), [
+			...preg_grep('/library_/', (new SchemaTool($entities))->getCreateSchemaSql($classes)),
+			'INSERT INTO library_shelves (id) VALUES (1)',
+			'INSERT INTO library_books (id, gone, shelf_id) VALUES (1, 0, 1), (2, 1, 1)',
+			'INSERT INTO library_covers (id, book_id) VALUES (1, 1)',
+		]);
+	}
+
+	protected function tearDown(): void
+	{
+		$this->app->db->close();
+		foreach (['covers', 'books', 'shelves'] as $table) {
+			$this->app->other->exec("DROP TABLE IF EXISTS library_$table");
+		}
+		unset($this->app);
+		parent::tearDown();
+	}
+
+	public function testAOneToOneLinkThatTheSenderHasRemovedStaysRemoved(): void
+	{
+		$this->app->entities->getFilters()->enable('gone');
+		$book = $this->app->entities->find(Shelf::class, 1)->books[1];
+		$book->cover->book = null;
+		$book->cover = null;
+		$this->app->handle(static fn () => null);
+		$this->app->entities->flush();
+		$this->assertSame([null], $this->app->column('SELECT book_id FROM library_covers'));
+	}
+
+	public function testACollectionThatNoFlushHasSeenKeepsItsOrderAndKeys(): void
+	{
+		$books = $this->addBook()->shelf->books;
+		$this->assertSame([2, 1, 3], $this->app->handle($books->getKeys(...)));
+		$this->app->other->exec('INSERT INTO library_books (id, gone, shelf_id) VALUES (5, 0, 1)');
+		$this->assertSame([9, 5, 2, 1], $this->app->handle($books->getKeys(...)));
+	}
+
+	public function testACollectionThatNoFlushHasSeenDoesNotRegainARemovedMember(): void
+	{
+		$book = $this->addBook();
+		$books = $book->shelf->books;
+		$books->removeElement($book);
+		$book->shelf = null;
+		$this->assertSame([2, 1], $this->app->handle($books->getKeys(...)));
+		$this->app->entities->flush();
+		$this->assertSame([2, 1], $this->app->handle($books->getKeys(...)));
+	}
+
+	private function addBook(): Book
+	{
+		$book = new Book();
+		[$book->id, $book->shelf] = [9, $this->app->entities->find(Shelf::class, 1)];
+		$book->shelf->books->initialize();
+		$book->shelf->books->add($book);
+		$this->app->entities->persist($book);
+		$this->app->entities->flush();
+		return $book;
+	}
+}
