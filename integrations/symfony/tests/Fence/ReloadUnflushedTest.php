@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence;
 
+use Doctrine\ORM\Event\PostLoadEventArgs;
 use Doctrine\ORM\Mapping\Driver\AttributeDriver;
 use Doctrine\ORM\Tools\SchemaTool;
 use PHPUnit\Framework\Attributes\Group;
@@ -12,7 +13,7 @@ use RedisLock\Symfony\Tests\Fence\Library\Book;
 use RedisLock\Symfony\Tests\Fence\Library\Cover;
 use RedisLock\Symfony\Tests\Fence\Library\Shelf;
 
-/** The comparison of a collection leaves the sender's changes alone. */
+/** The comparison leaves the sender's changes alone. */
 #[Group('fence')]
 final class ReloadUnflushedTest extends FenceTestCase
 {
@@ -78,6 +79,27 @@ final class ReloadUnflushedTest extends FenceTestCase
 		$this->assertSame([2, 1], $this->app->handle($books->getKeys(...)));
 		$this->app->entities->flush();
 		$this->assertSame([2, 1], $this->app->handle($books->getKeys(...)));
+	}
+
+	public function testATranslatingListenerDoesNotEraseAnUnflushedChange(): void
+	{
+		$this->app->entities->getEventManager()->addEventListener('postLoad', new class {
+			public function postLoad(PostLoadEventArgs $event): void
+			{
+				[$book, $unit] = [$event->getObject(), $event->getObjectManager()->getUnitOfWork()];
+				foreach ($book instanceof Book ? ['title' => 'Titel', 'summary' => 'Inhalt'] : [] as $field => $text) {
+					$book->$field = $text;
+					$unit->setOriginalEntityProperty(spl_object_id($book), $field, $text);
+				}
+			}
+		});
+		$book = $this->app->entities->find(Book::class, 1);
+		$book->summary = 'Neu';
+		$this->assertSame(['Titel', 'Neu'], $this->app->handle(static fn () => [$book->title, $book->summary]));
+		$this->app->entities->flush();
+		$this->assertSame(['title Neu'], $this->app->column(
+			"SELECT title || ' ' || summary FROM library_books WHERE id = 1",
+		));
 	}
 
 	private function addBook(): Book

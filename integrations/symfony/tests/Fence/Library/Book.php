@@ -15,6 +15,12 @@ class Book
 	#[ORM\Column]
 	public int $gone = 0;
 
+	#[ORM\Column(options: ['default' => 'title'])]
+	public string $title = 'title';
+
+	#[ORM\Column(options: ['default' => 'summary'])]
+	public string $summary = 'summary';
+
 	#[ORM\ManyToOne(inversedBy: 'books')]
 	public ?Shelf $shelf = null;
 
