@@ -78,6 +78,8 @@ function wait_until(callable $condition, string $what, float $seconds = 30.0, fl
 {
 	$end = hrtime(true) + (int) ($seconds * 1e9);
 	while (true) {
+		// Before the look: after a pause behind it, the condition may hold.
+		$isLast = hrtime(true) > $end;
 		try {
 			[$value, $state] = [$condition(), ''];
 		} catch (InTransition $transition) {
@@ -86,7 +88,7 @@ function wait_until(callable $condition, string $what, float $seconds = 30.0, fl
 		if ($value !== false && $value !== null) {
 			return $value;
 		}
-		if (hrtime(true) > $end) {
+		if ($isLast) {
 			throw new RuntimeException("waited $seconds s in vain until $what$state");
 		}
 		// A long wait polls less often, to leave the processors to whatever it waits for.

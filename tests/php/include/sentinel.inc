@@ -92,8 +92,12 @@ final class Watched
 		// It refuses until it has heard from the replicas that they are ready, and while the last fail-over is not complete. One
 		// that it has begun it may give up.
 		return wait_until(function () use ($master, $redis): ?RedisServer {
+			// Asked first: a fail-over that is on can be complete before our command arrives, which would begin another one.
+			$isOn = preg_grep('/failover_in_progress/', $redis->must('SENTINEL', 'MASTER', self::NAME)) !== [];
 			$new = $this->master();
-			$new === $master && $redis->command('SENTINEL', 'FAILOVER', self::NAME);
+			if ($new === $master && !$isOn) {
+				$redis->command('SENTINEL', 'FAILOVER', self::NAME);
+			}
 			return $new === $master ? null : $new;
 		}, 'the sentinels have replaced the master', 90.0);
 	}
