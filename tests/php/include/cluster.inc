@@ -1,6 +1,6 @@
 <?php
 /*
- * A cluster of a test's own: real servers that know each other, as quick to notice a failure as they can be.
+ * A cluster of a test's own: real servers that know each other. With replicas they are quick to notice a failure.
  *
  *     $cluster = new Cluster(replicas: 1);
  *     $lock = $cluster->client()->lock('job');
@@ -26,6 +26,7 @@ final class Cluster
 	 */
 	public function __construct(int $replicas = 0, array $options = [])
 	{
+		$bearsPauses = $replicas === 0 && !isset($options['cluster-node-timeout']);
 		$options += [
 			'cluster-enabled' => 'yes', 'cluster-node-timeout' => '1000', 'repl-diskless-sync-delay' => '0',
 			// Otherwise the replica of one master goes to another that has lost its own.
@@ -51,6 +52,19 @@ final class Cluster
 			wait_until($follow, "node $i knows its master");
 		}
 		$this->settle();
+		// Nobody could take over, so a node that pauses for a second would take the cluster down.
+		// Only now, because nodes with a short timeout meet sooner.
+		if ($bearsPauses) {
+			$this->setNodeTimeout(4000);
+		}
+	}
+
+	/** After so much silence a node counts as failed. */
+	public function setNodeTimeout(int $milliseconds): void
+	{
+		foreach ($this->awake() as $node) {
+			$node->connect()->must('CONFIG', 'SET', 'cluster-node-timeout', $milliseconds);
+		}
 	}
 
 	/** Of one node, which is all that a client needs. */

@@ -70,6 +70,7 @@ found(doctor([], ['REDISLOCK_SERVERS' => $cluster->dsn(query: 'replicas=1')] + $
 
 // A master is gone, and nobody takes over.
 $cluster->nodes[1]->kill();
+$cluster->setNodeTimeout(1000);
 wait_until(fn () => !str_contains($cluster->nodes[0]->connect()->must('CLUSTER', 'INFO'), 'cluster_slots_fail:0'), 'the others have noticed');
 found($said = doctor([], $environment), 'slots-without-master', 'problem', 'a master without a replica is gone', 'of 16384');
 found($said, 'unreachable', 'problem', 'which one it is', (string) $cluster->nodes[1]->port);
