@@ -24,6 +24,13 @@ $crowd = Worker::many(3, <<<'PHP'
 	}
 	PHP, $server->dsn());
 start_together($crowd);
+// In the crowd there are moments at which nobody is blocked. This one always is, under a prefix that top does not show.
+$busy = $server->client('other:')->lock('busy', 600.0);
+$busy->acquire();
+$waiter = new Worker(<<<'PHP'
+	(new RedisLock\Client($argument, 'other:', retryFor: 600.0))->lock('busy')->acquire(600.0);
+	PHP, $server->dsn());
+wait_until(fn () => $server->client('other:')->inspect('busy')['waiters'], 'it waits');
 
 $seen = tool_json(['top', '--count', '3', '-i', '1', '--looks', '20'], $environment);
 same(3, count($seen), '--count');

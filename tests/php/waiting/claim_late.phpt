@@ -16,9 +16,9 @@ $fence = $holder->acquire();
 $line = $queue->line(['w1'], client: ['servers' => $proxy->dsn(), 'timeout' => 0.7]);
 // Its repeats too, which would race with the other caller.
 $proxy->onCommand('acquire', 'hold', times: 0, contains: 'handoff:');
-same(true, $holder->release(), 'the holder gives it back');
+$reservation = $queue->pickedUpAfter(fn () => same(true, $holder->release(), 'the holder gives it back'));
 $proxy->waitHeld(1);
-same(true, $queue->isPickedUp(), 'w1 was woken, and its claim is on its way');
+check($reservation !== null, 'w1 was woken, and its claim is on its way');
 $other = $queue->server->client(prefix())->lock('job', 60.0);
 $second = $other->acquire(60.0);
 check($second > $fence, 'somebody else gets the lock', fence: $second);

@@ -10,12 +10,13 @@ require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
 
 $queue = new Queue();
-$holder = $queue->server->client(prefix())->lock('job', 1.5);
+// Longer than a pause, and shorter than the time for which it is renewed.
+$holder = $queue->server->client(prefix())->lock('job', 3.0);
 $fence = $holder->acquire();
 // Starting the waiters can take longer than the lease.
 $queue->redis->must('PEXPIRE', lock_key('job'), 60000);
 $line = $queue->line(['w1', 'w2']);
-$queue->redis->must('PEXPIRE', lock_key('job'), 1500);
+$queue->redis->must('PEXPIRE', lock_key('job'), 3000);
 $queue->redis->must('CONFIG', 'RESETSTAT');
 for ($renewals = 0, $end = hrtime(true) + 4e9; hrtime(true) < $end; $renewals++) {
 	$holder->renew() || check(false, 'it can be renewed');

@@ -42,8 +42,7 @@ $clean('served');
 $holder->acquire();
 $line = $queue->line(['w4', 'w5']);
 $line['w4']->signal('STOP');
-$holder->release();
-same(true, $queue->isPickedUp(), 'w4 was woken');
+check($queue->pickedUpAfter(fn () => $holder->release()) !== null, 'w4 was woken');
 $bounded('killed');
 foreach ($line as $worker) {
 	$worker->signal('KILL');

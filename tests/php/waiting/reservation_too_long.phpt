@@ -15,8 +15,11 @@ $key = lock_key('job');
 foreach (['ten minutes' => ['PX', 600000], 'no end at all' => []] as $left => $expiry) {
 	// It was picked up, and who did that has died.
 	$queue->redis->must('SET', $key, 'handoff:4711', ...$expiry);
+	$begin = hrtime(true);
 	same(null, $client->lock('job')->acquire(), "$left: acquire() without a wait does not get it");
-	between(1, 500, $queue->redis->must('PTTL', $key), "$left: but it is over soon");
+	$ttl = $queue->redis->must('PTTL', $key);
+	$hasEnded = in_array($ttl, [0, -2], true) && hrtime(true) - $begin > 490_000_000;
+	check(($ttl >= 1 && $ttl <= 500) || $hasEnded, "$left: but it is over soon", ttl: $ttl);
 
 	$queue->redis->must('SET', $key, 'handoff:4711', ...$expiry);
 	$lock = $client->lock('job', 600.0);

@@ -15,8 +15,8 @@ $holder = $client->lock('job', 60.0);
 $fence = $holder->acquire();
 // A wait flag that nobody stands behind any more.
 same(null, $client->lock('job')->acquire(0.05), 'a waiter has been there');
-same(true, $holder->release(), 'released');
-check(str_starts_with((string) $queue->holder(), 'handoff:'), 'the lock is reserved for nobody');
+$reservation = $queue->reservationBy(fn () => same(true, $holder->release(), 'released'));
+check($reservation !== null, 'the lock is reserved for nobody');
 same(false, $client->inspect('job')['held'], 'inspect() calls it free');
 $second = $client->lock('job', 60.0);
 check($second->acquire() > $fence, 'acquire() without a wait gets it');
@@ -27,10 +27,11 @@ check($second->acquire(60.0) > $fence, 'so does one that would wait');
 // One that was picked up: its waiter is on its way, and was there first.
 $line = $queue->line(['w1']);
 $line['w1']->signal('STOP');
-same(true, $second->release(), 'released');
-$reserved = $queue->isPickedUp();
+$reservation = $queue->pickedUpAfter(fn () => same(true, $second->release(), 'released'));
+// So that it outlasts a pause. The next acquire cuts it to half a second again.
+$queue->redis->must('SET', lock_key('job'), (string) $reservation, 'PX', 60000);
 $seen = $client->lock('job')->acquire();
-same([true, null], [$reserved, $seen], 'acquire() without a wait does not get it');
+same([true, null], [$reservation !== null, $seen], 'acquire() without a wait does not get it');
 $line['w1']->signal('CONT');
 $queue->checkServed($line);
 done();

@@ -16,8 +16,8 @@ $line = $queue->line(['w1']);
 // A stopped process is woken like any other: the server cannot know.
 $line['w1']->signal('STOP');
 $line += $queue->line(['w2', 'w3']);
-same(true, $holder->release(), 'the holder gives it back');
-same(true, $queue->isPickedUp(), 'w1 was woken');
+$reservation = $queue->pickedUpAfter(fn () => same(true, $holder->release(), 'the holder gives it back'));
+check($reservation !== null, 'w1 was woken');
 $line['w1']->signal('KILL');
 same(128 + 9, $line['w1']->end()['status'], 'w1 is killed before it comes for the lock');
 unset($line['w1']);

@@ -14,8 +14,8 @@ $holder = $queue->server->client(prefix())->lock('job', 60.0);
 $fence = $holder->acquire();
 $line = $queue->line(['w1', 'w2']);
 $line['w1']->signal('STOP');
-same(true, $holder->release(), 'the holder gives it back');
-same(true, $queue->isPickedUp(), 'w1 was woken');
+$reservation = $queue->pickedUpAfter(fn () => same(true, $holder->release(), 'the holder gives it back'));
+check($reservation !== null, 'w1 was woken');
 
 // Somebody else takes the lock as the reservation ends; w1 wakes up with a reservation that is over.
 $queue->checkServed(['w2' => $line['w2']]);

@@ -16,9 +16,8 @@ $line = $queue->line(['w1', 'w2', 'w3'], hold: 0.2);
 foreach (['w1', 'w2'] as $name) {
 	$line[$name]->signal('STOP');
 }
-same(true, $holder->release(), 'the holder gives it back');
-$first = $queue->holder();
-same(true, $queue->isPickedUp(), 'w1 was woken');
+$reservation = $queue->pickedUpAfter(fn () => same(true, $holder->release(), 'the holder gives it back'));
+check($reservation !== null, 'w1 was woken');
 $queue->server->signal('STOP');
 usleep(700_000);
 $queue->server->signal('CONT');

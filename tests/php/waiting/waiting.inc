@@ -189,11 +189,32 @@ final class Queue
 		return $this->redis->must('GET', lock_key('job'));
 	}
 
-	/** The lock was handed over to a waiter who was woken and has not come for it yet. */
-	public function isPickedUp(): bool
+	/**
+	 * Runs $release, and returns the reservation that it made. From a monitor, because that lasts only half a second.
+	 */
+	public function reservationBy(Closure $release): ?string
 	{
-		return str_starts_with((string) $this->holder(), 'handoff:')
-			&& $this->redis->must('LLEN', side_key(lock_key('job'), 'wake')) === 0;
+		$monitor = $this->server->connect();
+		$monitor->must('MONITOR');
+		$release();
+		$this->redis->must('PING', 'it is released');
+		$pattern = '/ "SET" "' . preg_quote(lock_key('job'), '/') . '" "(handoff:[^"]*)"/';
+		$reservation = null;
+		while (!str_contains($command = $monitor->read(), 'it is released')) {
+			if (preg_match($pattern, $command, $found)) {
+				$reservation ??= $found[1];
+			}
+		}
+		$monitor->close();
+		return $reservation;
+	}
+
+	/** The same, but null unless it woke the first waiter. That one must be kept from blocking again. */
+	public function pickedUpAfter(Closure $release): ?string
+	{
+		$blocked = $this->blocked();
+		$reservation = $this->reservationBy($release);
+		return $this->blocked() < $blocked ? $reservation : null;
 	}
 
 	/** Commands of clients so far. What a script calls is not counted, unless it has the name of one of these. */
