@@ -22,11 +22,11 @@ putenv('ASAN_OPTIONS=' . getenv('ASAN_OPTIONS') . ':detect_leaks=0');
 $fpm = new Fpm('require_once ' . var_export(__DIR__ . '/kept.inc', true) . <<<'PHP'
 	;
 	ini_set('display_errors', '0');
-	$lock = client()->lock($_GET['name'], 1.0, (bool) $_GET['auto'], renewFor: 3600.0);
+	$lock = client()->lock($_GET['name'], 2.5, (bool) $_GET['auto'], renewFor: 3600.0);
 	$lock->acquire();
 	switch ($_GET['then']) {
 		case 'works':
-			usleep(2_000_000);
+			usleep(5_000_000);
 			break;
 		case 'loops':
 			set_time_limit(1);
@@ -41,14 +41,14 @@ $get = fn (string $name, string $then = '', int $auto = 1) => json_decode((strin
 
 $first = $get('a', 'works');
 same([2, true, 1], array_slice($first, 1), 'kept for two leases, by a thread of the worker and none of the master');
-wait_until_free('a', seconds: 0.9);
+wait_until_free('a', seconds: 1.5);
 foreach (['loops', 'stays in a fiber'] as $then) {
 	$get($then, $then);
-	wait_until_free($then, seconds: 0.9);
+	wait_until_free($then, seconds: 1.5);
 }
 $again = $get('left', auto: 0);
 same([$first[0], 2, true], array_slice($again, 0, 3), 'the same worker, with one thread');
-wait_until_free('left', seconds: 5.0);
+wait_until_free('left', seconds: 10.0);
 same($first[0], $get('a')[0], 'and again');
 $get('a');
 check($get('a')[0] !== $first[0], 'another worker takes its place');
