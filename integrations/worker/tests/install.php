@@ -28,5 +28,9 @@ foreach (glob("$integrations/worker/src/*.php") as $file) {
 $others = "<$major.$minor || >=$major." . ($minor + 1);
 same($others, $manifest('laravel')['conflict']['redislock/symfony'], 'the conflict of redislock/laravel');
 same($others, $manifest('symfony')['conflict']['redislock/laravel'], 'the conflict of redislock/symfony');
+// They call internal classes of redislock/pdo, which may change in the same way.
+foreach (['laravel', 'symfony'] as $name) {
+	same("~$major.$minor.0", $manifest($name)['require']['redislock/pdo'], "the redislock/pdo of redislock/$name");
+}
 done();
 exit(Checks::$failed === 0 ? 0 : 1);
