@@ -28,7 +28,8 @@ final class Atomic
 		$isNested = $table->inTransaction();
 		try {
 			$table->send($isNested ? [$savepoint] : ['BEGIN', $savepoint]);
-			$result = $work();
+			$undo = $isNested ? ["ROLLBACK TO $savepoint", "RELEASE $savepoint"] : ['ROLLBACK'];
+			$result = OnExit::guard($work, static fn () => $table->sendIfPossible($undo));
 			self::end($table, $isNested ? ["RELEASE $savepoint"] : ["RELEASE $savepoint", 'COMMIT']);
 			return $result;
 		} catch (Throwable $problem) {

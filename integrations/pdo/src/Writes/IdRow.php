@@ -20,20 +20,26 @@ final class IdRow
 
 	public readonly string $resource;
 
-	/** For the column fence, by which every version's CleanUp finds old rows. It refuses a table with other numbers. */
-	public readonly int $time;
+	/**
+	 * For the column fence, by which every version's CleanUp finds old rows. It refuses a table with other numbers.
+	 * Null: the database's time.
+	 */
+	public readonly ?int $time;
 
-	/** For the column checks. It tells our own row from one that another worker has inserted after our rollback. */
+	/**
+	 * For the column checks. It tells our own row from one that another worker has inserted after our rollback.
+	 * It is positive, unlike the Unfinished that may replace it.
+	 */
 	public readonly int $nonce;
 
-	public function __construct(string $id, int $fence, ?string $prefix = null)
+	public function __construct(string $id, ?int $fence, ?string $prefix = null)
 	{
 		if ($id === '' || strlen($id) > self::MAX_ID_LENGTH) {
 			throw new ValueError('The id of once() has 1 to ' . self::MAX_ID_LENGTH . ' bytes, not ' . strlen($id));
 		}
 		$this->resource = self::PREFIX . hash('sha256', $prefix === null ? ":$id" : strlen($prefix) . ":$prefix:$id");
-		// Not this machine's clock if we can avoid it: the largest fence is what keeps the floor out of the future.
-		$this->time = $fence >= CleanUp::FIRST_TIME ? $fence : time() * 1_000_000;
+		// Never this machine's clock. A slow one would get the id deleted, and a fast one would let the floor rise.
+		$this->time = $fence !== null && $fence >= CleanUp::FIRST_TIME ? $fence : null;
 		$this->nonce = random_int(1, PHP_INT_MAX >> 1);
 	}
 

@@ -1,0 +1,92 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use PDO;
+use PHPUnit\Framework\Attributes\DataProviderExternal;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\CleanUp;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Pdo\Writes\FenceTable;
+use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Writes\Unfinished;
+
+/** The time and the mark of an id, and what is left of it after exit(). */
+final class IdRowTest extends TestCase
+{
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testAnIdWithoutAFenceHasTheTimeOfTheDatabase(string $driver): void
+	{
+		$pdo = Server::fresh($driver)->connect();
+		// Only MySQL lets a session have a clock of its own.
+		$offset = $driver === 'mysql' ? 86400 : 0;
+		$start = time() - $offset;
+		if ($driver === 'mysql') {
+			$pdo->exec("SET time_zone = '+09:00', timestamp = $start");
+		}
+		$this->assertTrue(self::table($pdo)->insert(new IdRow('id', null)));
+		$seconds = intdiv((int) $pdo->query('SELECT MAX(fence) FROM redislock_fences')->fetchColumn(), 1_000_000);
+		$this->assertContains($seconds, range($start, time() - $offset));
+		$this->assertSame(0, (new CleanUp($pdo))->run());
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testOnlyTheInsertionThatStandsIsMarked(string $driver): void
+	{
+		$pdo = Server::fresh($driver)->connect();
+		$table = self::table($pdo);
+		foreach (Unfinished::cases() as $cause) {
+			[$first, $second] = [new IdRow($cause->name, null), new IdRow($cause->name, null)];
+			$this->assertSame([true, false], [$table->insert($first), $table->insert($second)]);
+			$table->mark($second, $cause);
+			$this->assertNull($table->markOf($second));
+			$table->mark($first, $cause);
+			$this->assertSame([false, $cause], [$table->insert($second), $table->markOf($second)]);
+			$this->assertFalse((new FenceGuard($pdo))->once('a', 1, $cause->name, $this->fail(...)));
+		}
+		$marks = $pdo->query('SELECT checks FROM redislock_fences WHERE checks < 0 ORDER BY checks DESC');
+		$this->assertSame([-1, -2, -3], $marks->fetchAll(PDO::FETCH_COLUMN));
+	}
+
+	public function testAMarkIsSeenPastTheSnapshotOfMySql(): void
+	{
+		$server = Server::fresh('mysql');
+		[$reader, $writer] = [$server->connect(), $server->connect()];
+		$reader->beginTransaction();
+		$reader->query('SELECT * FROM redislock_fences')->fetchAll();
+		self::table($writer)->insert($row = new IdRow('id', null));
+		self::table($writer)->mark($row, Unfinished::Failed);
+		$this->assertFalse(self::table($reader)->insert($row));
+		$this->assertSame(Unfinished::Failed, self::table($reader)->markOf($row));
+		$reader->rollBack();
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testAMissingTableNamesTheRemedy(string $driver): void
+	{
+		$pdo = Server::fresh($driver)->connect();
+		$this->expectExceptionObject(new CannotFenceException('The table absent is missing: create it'));
+		(new FenceTable($pdo, 'absent', 'create it'))->insert(new IdRow('id', null));
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testAShutdownFunctionWritesAfterExitInTheCallback(string $driver): void
+	{
+		foreach ([0 => 10, 1 => 110] as $isNested => $value) {
+			$server = Server::fresh($driver);
+			$command = [PHP_BINARY, __DIR__ . '/Support/once_exits.php', $server->dsn, (string) $isNested];
+			$this->assertSame(3, proc_close(proc_open($command, [], $pipes)));
+			$pdo = $server->connect();
+			$this->assertSame($value, $pdo->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
+			$this->assertTrue((new FenceGuard($pdo))->once('a', 1, 'id', static fn () => null));
+		}
+	}
+
+	private static function table(PDO $pdo): FenceTable
+	{
+		return new FenceTable($pdo, FenceGuard::DEFAULT_TABLE, '');
+	}
+}
