@@ -79,7 +79,8 @@ lists_are_complete() { in_tree scripts/package-files --check; }
 operations_page_is_complete() {
 	diff <(cd "$root" && grep -rhozP "Finding(::(problem|warning|hint)|)\(\s*'[a-z-]+'|new self\('[a-z-]+'" tool/Doctor | tr '\0' '\n' |
 		grep -oE "'[a-z-]+'" | tr -d "'" | sort -u) \
-		<(sed -n '/^## What doctor finds/,/^## /s/^| `\([a-z-]*\)` .*/\1/p' "$root/docs/troubleshooting.md" | sort -u) |
+		<(sed -n '/^## What doctor finds/,/^## /s/^| \(`[^|]*\)|.*/\1/p' "$root/docs/troubleshooting.md" |
+			grep -oE '[a-z-]+' | sort -u) |
 		sed -n 's/^</doctor finds, and docs\/troubleshooting.md does not know:/p; s/^>/docs\/troubleshooting.md has, and doctor does not find:/p'
 	diff <(sed -n 's/.*public const [A-Z]* = \([0-9]*\);/\1/p' "$root/tool/ExitCode.php" | sort -u) \
 		<(sed -n '/^## Exit status/,/^##/s/^| \([0-9]*\) .*/\1/p' "$root/docs/cli.md" | sort -u) |
@@ -129,24 +130,7 @@ rows_name_tests() {
 }
 
 # A link to a heading that was renamed opens the page at its top, and nobody notices.
-links_lead_to_headings() {
-	# shellcheck disable=SC2016 # PHP's variables
-	tree_files '*.md' | (cd "$root" && "$(php_binary)" -n -r '
-		$pages = array_map(trim(...), file("php://stdin"));
-		foreach ($pages as $page) {
-			preg_match_all("/^#+ (.*)$/m", preg_replace("/^```.*?^```/ms", "", file_get_contents($page)), $headings);
-			$known[realpath($page)] = array_map(fn ($one) => str_replace(" ", "-", preg_replace("/[^\w\- ]/u", "", strtolower($one))), $headings[1]);
-		}
-		foreach ($pages as $page) {
-			preg_match_all("/\]\((?!\w+:)([^)#\s]*)#?([^)\s]*)\)/", file_get_contents($page), $links, PREG_SET_ORDER);
-			foreach ($links as [$link, $file, $heading]) {
-				$target = realpath($file === "" ? $page : dirname($page) . "/$file");
-				if ($target === false || $heading !== "" && !in_array($heading, $known[$target] ?? [], true)) {
-					echo "$page: this link leads nowhere: $link\n";
-				}
-			}
-		}') 2>&1
-}
+links_lead_to_headings() { tree_files | in_tree "$(php_binary)" -n tests/system/docs/links.php 2>&1; }
 
 workflows_name_files() {
 	in_tree grep -rhoE '(^|[ "])(scripts|tests|docs|\.ci)/[A-Za-z0-9_./-]*[A-Za-z0-9_/]' .github/workflows | tr -d ' "' | sort -u |

@@ -1,0 +1,42 @@
+<?php
+
+/*
+ * Prints each link to a page or a heading that is not there. Run it in the root of the tree, with the tree's files on
+ * stdin. It checks the links of Markdown files, what the product and the examples say of docs/, and released-links.
+ */
+
+declare(strict_types=1);
+
+/** Messages, alert rules, the dashboard, the man page and comments. Tests may name pages that they make up. */
+const PRODUCT = '~^(?!.*/tests/)(bin|examples|integrations|man|ops|src|stubs|tool)/~';
+
+/** @return list<string> */
+function anchors_of(string $page): array
+{
+	preg_match_all('/^#+ (.*)$/m', preg_replace('/^```.*?^```/ms', '', file_get_contents($page)), $headings);
+	return array_map(fn ($one) => strtr(preg_replace('/[^\w\- ]/u', '', strtolower($one)), ' ', '-'), $headings[1]);
+}
+
+/** @return iterable<array{string, string}> the path of each link's target, and its anchor or '' */
+function links_of(string $file): iterable
+{
+	if (str_ends_with($file, '.md')) {
+		preg_match_all('/\]\((?!\w+:)([^)#\s]*)#?([^)\s]*)\)/', file_get_contents($file), $links, PREG_SET_ORDER);
+		foreach ($links as [, $target, $anchor]) {
+			yield [$target === '' ? $file : dirname($file) . "/$target", $anchor];
+		}
+	} elseif (preg_match(PRODUCT, $file) || $file === 'tests/system/docs/released-links') {
+		preg_match_all('~\b(docs/[\w/-]+\.md)#?([\w-]*)~', file_get_contents($file), $links, PREG_SET_ORDER);
+		foreach ($links as [, $target, $anchor]) {
+			yield [$target, $anchor];
+		}
+	}
+}
+
+foreach (array_filter(file('php://stdin', FILE_IGNORE_NEW_LINES), is_file(...)) as $file) {
+	foreach (links_of($file) as [$target, $anchor]) {
+		if (!file_exists($target) || ($anchor !== '' && !in_array($anchor, anchors_of($target), true))) {
+			echo "$file: this link leads nowhere: ", rtrim("$target#$anchor", '#'), "\n";
+		}
+	}
+}
