@@ -9,6 +9,8 @@ run_docs() {
 	mapfile -t files < <(tree_files README.md 'docs/*.md' ':!docs/laravel*.md' ':!docs/symfony*.md' ':!docs/event-loops.md')
 	[ ${#files[@]} -gt 0 ] || { fail "docs: there are none"; return; }
 	files+=(integrations/{cli,laravel,polyfill,session,symfony}/README.md stubs/README.md)
+	# scripts/demo runs transfer.php.
+	mapfile -t -O ${#files[@]} files < <(tree_files 'examples/*.php' ':!examples/transfer.php')
 	run_child env -C "$root" "$(php_binary)" -n "$root/tests/system/docs/run.php" "$TEST_REDIS_SOCKET" "${filter:-}" "${files[@]}" \
 		-- "${options[@]}" >"$work/docs.tsv" 2>"$work/docs.log" || fail "docs: tests/system/docs/run.php" "exit status $?"
 	while IFS=$'\t' read -r status name reason; do

@@ -1,5 +1,5 @@
 <?php
-/* The transaction of docs/recipes.md ends under its lock, however it ends. */
+/* The transaction of examples/locked-transaction.php ends under its lock, however it ends. */
 declare(strict_types=1);
 
 $db = new class ('sqlite::memory:') extends PDO {

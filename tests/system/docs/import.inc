@@ -1,5 +1,5 @@
 <?php
-/* The import of docs/recipes.md when its worker dies, loses its lock, or is overtaken. */
+/* The import of examples/import.php when its worker dies, loses its lock, or is overtaken. */
 declare(strict_types=1);
 
 $lines = ['a', 'b', 'c', 'd', 'e'];

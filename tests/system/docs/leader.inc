@@ -1,5 +1,5 @@
 <?php
-/* The leader of docs/recipes.md when it has a rival, loses its lock or hangs. */
+/* The leader of examples/leader.php when it has a rival, loses its lock or hangs. */
 declare(strict_types=1);
 
 same('finished', lead(function () {

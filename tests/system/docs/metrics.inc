@@ -1,5 +1,5 @@
 <?php
-/* Shows the file that the example of docs/metrics.md has written. */
+/* Shows the file that examples/write-metrics.php has written. */
 declare(strict_types=1);
 
 readfile('redislock-mails-1.prom');

@@ -1,5 +1,5 @@
 <?php
-/* The report of docs/recipes.md when a machine dies, stands still, or comes while another one is at work. */
+/* The report of examples/once-per-night.php when a machine dies, stands still, or comes while another one is at work. */
 declare(strict_types=1);
 
 $texts = fn (string $night): array => $db->query("SELECT text FROM report WHERE night = '$night'")->fetchAll(PDO::FETCH_COLUMN);

@@ -1,5 +1,5 @@
 <?php
-/* The purchase of docs/recipes.md when a worker dies after the payment, or stands still for longer than its lease. */
+/* The purchase of examples/double-submit.php when a worker dies after the payment, or stands still for longer than its lease. */
 declare(strict_types=1);
 
 $payments = [];

@@ -18,11 +18,14 @@
  *   <!-- test: from docs/page.md -->        it is an excerpt of a block that is run there; only its comments may differ
  *   <!-- test: skip because reason -->      it is not run. The reason is shown, and must be in tests/allowed_skips
  *
+ * A FILE that ends in .php is one block. Its notes are in examples.inc.
+ *
  * Prints one line per block: PASS, FAIL or SKIP, where it is, the reason; separated by tabs. Details go to stderr.
  */
 declare(strict_types=1);
 
 require __DIR__ . '/markdown.inc';
+require __DIR__ . '/examples.inc';
 
 const THEN_ENDED = '[end of the checks]';
 
@@ -90,7 +93,7 @@ program("$folder/redis-cli", [$redis_cli, '-e', '-s', $socket]);
 
 foreach ($files as $file) {
 	$before = '';
-	foreach (blocks_of($file) as $block) {
+	foreach (str_ends_with($file, '.php') ? [block_of_example($file)] : blocks_of($file) as $block) {
 		$name = "$file:$block->line";
 		if ($block->problem !== null) {
 			report('FAIL', $name, $block->problem);

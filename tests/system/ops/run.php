@@ -122,7 +122,7 @@ foreach ($documented[1] as $name) {
 }
 
 // The manual's recipe for cron, run by real processes: two runs succeed, and then Redis is away.
-preg_match('/^function write_metrics.*?^}/ms', $page, $recipe);
+preg_match('/^function write_metrics.*?^}/ms', file_get_contents(__DIR__ . '/../../../examples/write-metrics.php'), $recipe);
 file_put_contents("$folder/job.php", "<?php\n$recipe[0]\n" . <<<'PHP'
 	try {
 		(new RedisLock\Client($argv[1], timeout: 30.0, retryFor: 0.0))->lock($argv[2])->synchronized(fn () => null);

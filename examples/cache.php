@@ -1,0 +1,56 @@
+<?php
+
+/*
+ * Computes a cache entry in one request, while the others wait for it.
+ * See docs/recipes.md#a-cache-entry-that-is-computed-once.
+ */
+
+declare(strict_types=1);
+
+/** Stands for your cache: any PSR-16 cache has these two methods. */
+final class Cache
+{
+	/** @var array<string, mixed> */
+	private array $values = [];
+
+	public function get(string $key): mixed
+	{
+		return $this->values[$key] ?? null;
+	}
+
+	public function set(string $key, mixed $value, int $seconds): void
+	{
+		$this->values[$key] = $value;
+	}
+}
+
+/** @param Cache $cache */
+function cached(object $cache, string $key, int $seconds, callable $compute): mixed
+{
+	$value = $cache->get($key);
+	if ($value !== null) {
+		return $value;
+	}
+	$lock = new RedisLock("cache:$key", ttl: 10.0);
+	try {
+		// The first try has no wait, because a wait also retries failures.
+		if ($lock->acquire() === null) {
+			$lock->acquire(wait: 5.0);
+		}
+	} catch (RedisLock\RedisLockException) {
+		// Without Redis each request computes the value itself.
+	}
+	$value = $cache->get($key); // another request may have stored it while we waited
+	if ($value === null) {
+		$value = $compute();
+		$cache->set($key, $value, $seconds);
+	}
+	return $value; // PHP destroys $lock here, and that releases the lock
+}
+
+$cache = new Cache();
+$compute = function (): string {
+	echo 'computing: ';
+	return 'the 10 best sellers';
+};
+echo cached($cache, 'best', 300, $compute), ', again: ', cached($cache, 'best', 300, $compute), "\n";

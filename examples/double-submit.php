@@ -1,0 +1,40 @@
+<?php
+
+/*
+ * Makes one purchase for a form that is submitted twice. See docs/recipes.md#a-request-that-does-not-run-twice.
+ * The form has a hidden field with a random key, such as bin2hex(random_bytes(16)).
+ *
+ * If the worker dies or pauses before the INSERT, the next request calls the provider with the same idempotency key,
+ * and gets the first payment back.
+ */
+
+declare(strict_types=1);
+
+$db = new PDO('sqlite::memory:'); // use your database here
+$db->exec('CREATE TABLE purchase (request VARCHAR(100) NOT NULL PRIMARY KEY, payment VARCHAR(100) NOT NULL)');
+
+function purchase(PDO $db, string $request, callable $pay): string
+{
+	$lock = new RedisLock("purchase:$request", ttl: 60.0);
+	if ($lock->acquire(wait: 10.0) === null) {
+		throw new RuntimeException('the first request is still at work'); // answer with status 409
+	}
+	$find = $db->prepare('SELECT payment FROM purchase WHERE request = ?');
+	$find->execute([$request]);
+	$payment = $find->fetchColumn();
+	if ($payment === false) {
+		$payment = $pay($request); // the provider gets the same key, and takes the money once for each key
+		$insert = $db->prepare('INSERT INTO purchase (request, payment) VALUES (?, ?) ON CONFLICT DO NOTHING');
+		$insert->execute([$request, $payment]);
+	}
+	return (string) $payment;
+}
+
+$count = 0;
+$pay = function (string $key) use (&$count): string { // call your payment provider here
+	$count++;
+	return "payment-$count";
+};
+// The key includes the user, so that no user gets the answer of another one.
+$request = 'user-7:' . bin2hex(random_bytes(16));
+echo purchase($db, $request, $pay), ' ', purchase($db, $request, $pay), "\n";

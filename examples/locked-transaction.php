@@ -1,0 +1,30 @@
+<?php
+
+/*
+ * Locks, begins, commits and releases, in that order. See docs/recipes.md#release-after-the-commit.
+ */
+
+declare(strict_types=1);
+
+$db = new PDO('sqlite::memory:'); // use your database here
+$db->exec('CREATE TABLE booking (room INTEGER NOT NULL)');
+
+function lockedTransaction(PDO $db, string $name, callable $work): mixed
+{
+	$lock = new RedisLock($name, ttl: 30.0);
+	return $lock->synchronized(function (int $fence) use ($db, $lock, $work) {
+		$db->beginTransaction(); // throws inside a caller's transaction, which would outlast the lock
+		try {
+			$result = $work($db, $fence);
+			$lock->assertHeld();
+			$db->commit();
+			return $result;
+		} finally {
+			if ($db->inTransaction()) {
+				$db->rollBack();
+			}
+		}
+	}, wait: 5.0);
+}
+
+echo lockedTransaction($db, 'room:7', fn (PDO $db) => $db->exec('INSERT INTO booking VALUES (7)')), " booking\n";

@@ -1,0 +1,31 @@
+<?php
+
+/*
+ * Builds one report for each night, however many machines start it. See docs/recipes.md#once-per-night.
+ */
+
+declare(strict_types=1);
+
+$db = new PDO('sqlite::memory:'); // use the database that all machines share
+$db->exec('CREATE TABLE report (night CHAR(10) NOT NULL PRIMARY KEY, text TEXT NOT NULL)');
+
+function report(PDO $db, string $night, callable $build): string
+{
+	$lock = new RedisLock("report:$night", ttl: 600.0);
+	if ($lock->acquire() === null) {
+		return 'another machine is at work';
+	}
+	$find = $db->prepare('SELECT 1 FROM report WHERE night = ?');
+	$find->execute([$night]);
+	if ($find->fetchColumn() !== false) {
+		return 'done already';
+	}
+	$text = $build($night); // the work
+	$insert = $db->prepare('INSERT INTO report (night, text) VALUES (?, ?) ON CONFLICT DO NOTHING');
+	$insert->execute([$night, $text]);
+	return $insert->rowCount() === 1 ? 'done' : 'another machine was faster';
+} // PHP destroys $lock here, and that releases the lock
+
+$night = $argv[1] ?? date('Y-m-d'); // the date that cron passes
+$build = fn (string $night): string => "all orders of $night";
+echo implode(', ', [report($db, $night, $build), report($db, $night, $build), report($db, $night, $build)]), "\n";

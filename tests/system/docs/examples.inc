@@ -1,0 +1,28 @@
+<?php
+
+/* The notes for the programs in examples/, as run.php describes them. */
+
+declare(strict_types=1);
+
+/** File => the text that it must print, and the checks that run after it. */
+const EXAMPLES = [
+	'cache.php' => ['computing: the 10 best sellers, again: the 10 best sellers', 'cache.inc'],
+	'double-submit.php' => ['payment-1 payment-1', 'request.inc'],
+	'import.php' => ['all 3 lines are in', 'import.inc'],
+	'leader.php' => ['finished', 'leader.inc'],
+	'locked-transaction.php' => ['1 booking', 'commit.inc'],
+	'once-per-night.php' => ['done, done already, done already', 'once_per_night.inc'],
+	'write-metrics.php' => ['redislock_attempts_total{worker=', 'metrics.inc'],
+	// These only create a client, which calls no login and connects nowhere.
+	'login-aws-iam.php' => [],
+	'login-entra-id.php' => [],
+];
+
+function block_of_example(string $file): Block
+{
+	$notes = EXAMPLES[basename($file)] ?? null;
+	$block = new Block('php', 1, $notes ? ['then' => "tests/system/docs/$notes[1]"] : [], file_get_contents($file));
+	$block->expected = $notes ? [$notes[0]] : [];
+	$block->problem = $notes === null ? 'it has no notes in tests/system/docs/examples.inc' : null;
+	return $block;
+}
