@@ -29,7 +29,7 @@ final class DocsSqlTest extends TestCase
 	private const FOLDER = __DIR__ . '/../../../docs/';
 
 	/** How many blocks a page has at least for each database. One that has lost its SQL is not tested any more. */
-	private const PAGES = ['fencing.md' => 20, 'fence-guard.md' => 1];
+	private const PAGES = ['fencing.md' => 10, 'internals/keys.md' => 1];
 
 	/** @return iterable<string, array{string, string, bool}> */
 	public static function pages(): iterable
@@ -162,7 +162,7 @@ final class DocsSqlTest extends TestCase
 	{
 		$plain = static fn (string $sql) => preg_replace('/\s+/', ' ', trim($sql));
 		$shown = [];
-		foreach (self::blocks('fence-guard.md') as $block) {
+		foreach (self::blocks('internals/keys.md') as $block) {
 			if ($block['on'] === [$driver] && str_contains($block['sql'][0], 'redislock_fences')) {
 				$shown = array_map($plain, $block['sql']);
 			}

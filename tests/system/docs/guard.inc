@@ -1,0 +1,13 @@
+<?php
+
+/* The holder of docs/fence-guard.md is refused once a later holder has come. */
+
+declare(strict_types=1);
+
+$lock->release();
+$later = $lock->acquire();
+$guard->claim('invoices', $later);
+
+$db->beginTransaction();
+throws(RedisLock\Pdo\StaleFenceException::class, fn () => $guard->check('invoices', $fence), 'the earlier holder');
+$db->rollBack();
