@@ -31,7 +31,8 @@ function purchase(PDO $db, string $request, callable $pay): string
 }
 
 $count = 0;
-$pay = function (string $key) use (&$count): string { // call your payment provider here
+$pay = function (string $key) use (&$count): string {
+	// Call your payment provider here.
 	$count++;
 	return "payment-$count";
 };

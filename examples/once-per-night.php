@@ -11,7 +11,7 @@ $db->exec('CREATE TABLE report (night CHAR(10) NOT NULL PRIMARY KEY, text TEXT N
 
 function report(PDO $db, string $night, callable $build): string
 {
-	$lock = new RedisLock("report:$night", ttl: 600.0);
+	$lock = new RedisLock("report:$night", ttl: 600.0); // released when the function returns
 	if ($lock->acquire() === null) {
 		return 'another machine is at work';
 	}
@@ -24,7 +24,7 @@ function report(PDO $db, string $night, callable $build): string
 	$insert = $db->prepare('INSERT INTO report (night, text) VALUES (?, ?) ON CONFLICT DO NOTHING');
 	$insert->execute([$night, $text]);
 	return $insert->rowCount() === 1 ? 'done' : 'another machine was faster';
-} // PHP destroys $lock here, and that releases the lock
+}
 
 $night = $argv[1] ?? date('Y-m-d'); // the date that cron passes
 $build = fn (string $night): string => "all orders of $night";

@@ -4,7 +4,7 @@
 
 declare(strict_types=1);
 
-/** File => the text that it must print, and the checks that run after it. */
+// File => the text that it must print, and the checks that run after it.
 const EXAMPLES = [
 	'cache.php' => ['computing: the 10 best sellers, again: the 10 best sellers', 'cache.inc'],
 	'double-submit.php' => ['payment-1 payment-1', 'request.inc'],

@@ -7,7 +7,7 @@
 
 declare(strict_types=1);
 
-/** Messages, alert rules, the dashboard, the man page and comments. Tests may name pages that they make up. */
+// Messages, alert rules, the dashboard, the man page and comments. Tests may name pages that they make up.
 const PRODUCT = '~^(?!.*/tests/)(bin|examples|integrations|man|ops|src|stubs|tool)/~';
 
 /** @return list<string> */
