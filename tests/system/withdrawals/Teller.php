@@ -6,28 +6,28 @@ namespace RedisLock\Tests\Withdrawals;
 use Closure;
 use RuntimeException;
 
-/** A worker's side of the dialogue with Bank. The worker reports what it does, and waits where the test wants it to. */
+/** A worker's side of the dialogue with Fleet. The worker reports what it does, and waits where the test wants it to. */
 final class Teller
 {
 	private static bool $runsFreely = false;
 
 	/**
-	 * Comes before each poll of the queue. The answers are "go", "free" (never ask again), or withdrawals to dispatch.
+	 * Comes before each poll of the queue. The answers are "go", "free" (never ask again), or jobs to dispatch.
 	 *
-	 * @param Closure(int, int, string, string): mixed $dispatch gets the number, the account, the lock and the form
+	 * @param Closure $dispatch gets the arguments of one job
 	 */
 	public static function ready(Closure $dispatch): void
 	{
 		while (!self::$runsFreely && ($answer = self::ask('ready')) !== 'go') {
 			self::$runsFreely = $answer === 'free';
-			foreach (json_decode($answer, true) ?? [] as $withdrawal) {
-				$dispatch(...$withdrawal);
+			foreach (json_decode($answer, true) ?? [] as $arguments) {
+				$dispatch(...$arguments);
 			}
 		}
 	}
 
 	/** Only the first attempt that comes to a breakpoint stops there. */
-	public static function reach(string $stage, int $number): void
+	public static function reach(string $stage, int $number = 0): void
 	{
 		$breakpoint = getenv('TEST_BREAKPOINTS') . "/$stage-$number";
 		if (file_exists($breakpoint) && @unlink($breakpoint) && self::ask('stopped') === 'throw') {

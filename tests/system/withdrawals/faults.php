@@ -7,22 +7,15 @@ declare(strict_types=1);
 namespace RedisLock\Tests\Withdrawals;
 
 use RedisLock\Pdo\Tests\Faults\Worker;
-use RuntimeException;
 
 require_once __DIR__ . '/Bank.php';
+require_once __DIR__ . '/expect.php';
 
 /** Each with the stage at which it hits. "read" and "written" are inside the transaction. */
 const FAULTS = [
 	['kill', 'committed'], ['pause', 'locked'], ['lose', 'locked'], ['double', 'locked'], ['kill', 'written'],
 	['pause', 'read'], ['lose', 'read'], ['kill anywhere', 'locked'], ['pause', 'committed'], ['lose', 'written'],
 ];
-
-function expect(bool $holds, string $what): void
-{
-	if (!$holds) {
-		throw new RuntimeException("not true: $what");
-	}
-}
 
 /** Four workers make the withdrawals in rounds of up to ten, with one fault in each round. */
 function storm(Bank $bank, string $form, int $withdrawals): string
@@ -71,7 +64,7 @@ function overtake(Bank $bank, string $form, Worker $victim, string $stage, int $
 	$inTransaction = $stage === 'read' || $stage === 'written';
 	if ($pauses) {
 		$victim->signal(SIGSTOP);
-		$bank->redeliver($number);
+		$bank->redeliver("withdrawal:$number.");
 	}
 	$bank->loseLocks();
 	$bank->dispatch([$rival], $form);

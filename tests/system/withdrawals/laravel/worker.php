@@ -1,25 +1,21 @@
 <?php
 declare(strict_types=1);
 
-// A Laravel application with one job, and its queue:work. Bank starts it.
+// The withdrawal in Laravel, with once() and in the forms that it is compared with. Bank starts this worker.
 
 namespace RedisLock\Tests\Withdrawals\Laravel;
 
-use Illuminate\Contracts\Console\Kernel;
+use Closure;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Database\Eloquent\Model;
-use Illuminate\Foundation\Application;
 use Illuminate\Foundation\Queue\Queueable;
-use Illuminate\Queue\Events\JobExceptionOccurred;
 use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use RedisLock\Laravel\Fenced;
-use RedisLock\Laravel\RedisLockServiceProvider;
 use RedisLock\Tests\Withdrawals\Teller;
 
-require getenv('TEST_LARAVEL_VENDOR') . '/autoload.php';
-require __DIR__ . '/../Teller.php';
+require __DIR__ . '/application.php';
 
 final class Account extends Model
 {
@@ -43,7 +39,10 @@ final class Withdraw implements ShouldQueue
 
 	public function middleware(): array
 	{
-		if ($this->form === 'stock') {
+		if ($this->form === 'rowLock') {
+			return [];
+		}
+		if ($this->form === 'stock' || $this->form === 'byHand') {
 			return [(new WithoutOverlapping($this->lock))->expireAfter(30)];
 		}
 		$fenced = Fenced::writes($this->lock);
@@ -58,7 +57,22 @@ final class Withdraw implements ShouldQueue
 			'once' => Fenced::once($this->id, $this->withdraw(...)),
 			'transaction' => DB::transaction($this->withdraw(...)),
 			'stock' => $this->withdraw(),
+			'byHand' => $this->withdrawUnlessDone(fn () => $this->account->refresh()),
+			'rowLock' => $this->withdrawUnlessDone(fn () => Account::lockForUpdate()->find($this->account->id)),
 		} ?? true);
+	}
+
+	/** What a team writes without once(). */
+	private function withdrawUnlessDone(Closure $readAccount): bool
+	{
+		return DB::transaction(function () use ($readAccount): bool {
+			if (DB::table('done')->insertOrIgnore(['id' => $this->id]) === 0) {
+				return false;
+			}
+			$this->account = $readAccount();
+			$this->withdraw();
+			return true;
+		});
 	}
 
 	private function withdraw(): void
@@ -72,32 +86,5 @@ final class Withdraw implements ShouldQueue
 	}
 }
 
-$isStock = (bool) getenv('TEST_STOCK');
-@mkdir(($base = getcwd() . '/laravel-' . (int) $isStock) . '/bootstrap/cache', recursive: true);
-$providers = $isStock ? [] : [RedisLockServiceProvider::class];
-$app = Application::configure($base)->withProviders($providers, false)->withExceptions()->create();
-$app->make(Kernel::class)->bootstrap();
-config([
-	'logging.default' => 'null',
-	'cache.default' => 'redis',
-	'cache.stores.redis.driver' => $isStock ? 'redis' : 'redislock',
-	'cache.stores.redis.lock_connection' => 'cache',
-	'database.redis.cache.port' => getenv('TEST_LOCK_PORT'),
-	'database.redis.default.port' => getenv('TEST_QUEUE'),
-	'database.default' => 'main',
-	'database.connections.main' => json_decode(getenv('TEST_DATABASE'), true),
-	'database.redis.options.prefix' => '',
-	'queue.default' => 'redis',
-	'queue.connections.redis.retry_after' => 3600,
-	'queue.failed.driver' => 'null',
-]);
-
-$dispatch = static fn (int $number, int $account, string $lock, string $form) =>
-	Queue::push(new Withdraw($number, (new Account())->newFromBuilder(['id' => $account]), $lock, $form));
-Queue::looping(static fn () => Teller::ready($dispatch));
-Queue::before(static fn () => print("attempt\n"));
-Queue::exceptionOccurred(static fn (JobExceptionOccurred $event) => Teller::fail($event->exception));
-// Laravel's worker quits after it has lost a connection. This process stays, so that a retry meets what was left.
-while ($app->make(Kernel::class)->call('queue:work --sleep=0.01 --memory=1024 --quiet') === 0) {
-	$app->make('queue.worker')->shouldQuit = false;
-}
+work(static fn (int $number, int $account, string $lock, string $form) =>
+	Queue::push(new Withdraw($number, (new Account())->newFromBuilder(['id' => $account]), $lock, $form)));

@@ -1,51 +1,21 @@
 <?php
 declare(strict_types=1);
 
-// A Symfony application with one handler, and its messenger:consume. Bank starts it.
+// The withdrawal in Symfony, with once() and in the forms that it is compared with. Bank starts this worker.
 
 namespace RedisLock\Tests\Withdrawals\Symfony;
 
-use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
 use Doctrine\ORM\EntityManagerInterface;
-use Doctrine\ORM\Mapping as ORM;
-use Psr\Log\NullLogger;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
-use RedisLock\Symfony\RedisLockSymfonyBundle;
-use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Tests\Withdrawals\Teller;
-use Symfony\Bundle\FrameworkBundle\Console\Application;
-use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
-use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
-use Symfony\Component\Console\Input\StringInput;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
-use Symfony\Component\EventDispatcher\Attribute\AsEventListener;
-use Symfony\Component\HttpKernel\Kernel as BaseKernel;
 use Symfony\Component\Lock\LockFactory;
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
-use Symfony\Component\Messenger\Event;
 use Symfony\Component\Messenger\MessageBusInterface;
 
-require getenv('TEST_SYMFONY_VENDOR') . '/autoload.php';
-require __DIR__ . '/../Teller.php';
-
-#[ORM\Entity, ORM\Table('accounts')]
-class Account
-{
-	#[ORM\Id, ORM\Column]
-	public int $id;
-
-	#[ORM\Column]
-	public int $cents;
-}
-
-#[ORM\Entity, ORM\Table('audit')]
-class Audit
-{
-	public function __construct(#[ORM\Id, ORM\Column] public string $id, #[ORM\Column] public int $number)
-	{
-	}
-}
+require __DIR__ . '/application.php';
+require __DIR__ . '/entities/bank.php';
 
 final class Withdraw
 {
@@ -57,7 +27,7 @@ final class Withdraw
 	}
 }
 
-final class Handler
+final class Handler extends Listener
 {
 	public function __construct(
 		private readonly EntityManagerInterface $entities,
@@ -87,81 +57,38 @@ final class Handler
 		$stock?->release();
 	}
 
-	#[AsEventListener(Event\WorkerStartedEvent::class, priority: -4096)]
-	#[AsEventListener(Event\WorkerRunningEvent::class, priority: -4096)]
-	public function ready(): void
+	public function dispatch(int $number, int $account, string $lock, string $form): void
 	{
-		Teller::ready(function (int $number, int $account, string $lock, string $form): void {
-			$stamp = new LockStamp($lock, wait: getenv('TEST_FAULTS') ? 0.2 : 2.0, fenceWrites: true);
-			$this->bus->dispatch(new Withdraw($number, $account, $lock, $form), $form === 'stock' ? [] : [$stamp]);
-		});
-	}
-
-	#[AsEventListener]
-	public function received(Event\WorkerMessageReceivedEvent $event): void
-	{
-		echo "attempt\n";
-	}
-
-	#[AsEventListener]
-	public function failed(Event\WorkerMessageFailedEvent $event): void
-	{
-		Teller::fail($event->getThrowable()->getPrevious() ?? $event->getThrowable());
+		$stamp = new LockStamp($lock, wait: getenv('TEST_FAULTS') ? 0.2 : 2.0, fenceWrites: true);
+		$this->bus->dispatch(new Withdraw($number, $account, $lock, $form), $form === 'stock' ? [] : [$stamp]);
 	}
 }
 
-final class Kernel extends BaseKernel
+final class BankKernel extends Kernel
 {
-	use MicroKernelTrait;
-
-	public function registerBundles(): iterable
-	{
-		$ours = $this->environment === 'stock' ? [] : [new RedisLockSymfonyBundle()];
-		return [new FrameworkBundle(), new DoctrineBundle(), ...$ours];
-	}
-
-	public function getProjectDir(): string
-	{
-		return getcwd();
-	}
-
-	private function configureContainer(ContainerConfigurator $container): void
+	protected function configureApplication(ContainerConfigurator $container): void
 	{
 		$container->extension('framework', [
-			'secret' => 'test',
-			'http_method_override' => false,
-			'scheduler' => false,
 			'lock' => $this->environment === 'stock' ? 'redis://127.0.0.1:%env(TEST_LOCK_PORT)%' : 'redislock',
 			'messenger' => [
 				'routing' => [Withdraw::class => 'async'],
 				'transports' => ['async' => [
-					'dsn' => 'doctrine://queue',
-					'options' => ['use_notify' => false],
+					'dsn' => '%env(MESSENGER_TRANSPORT_DSN)%',
 					'retry_strategy' => ['max_retries' => PHP_INT_MAX, 'delay' => 1, 'multiplier' => 1],
 				]],
 			],
 		]);
-		$main = ['url' => '%env(DATABASE_URL)%', 'options' => [\PDO::ATTR_TIMEOUT => '%env(int:DATABASE_TIMEOUT)%']];
-		$container->extension('doctrine', [
-			'dbal' => ['connections' => ['default' => $main, 'queue' => ['url' => '%env(QUEUE_URL)%']]],
-			'orm' => ['mappings' => ['App' => ['type' => 'attribute', 'dir' => __DIR__, 'prefix' => __NAMESPACE__]]],
-		]);
+		$entities = ['type' => 'attribute', 'dir' => __DIR__ . '/entities', 'prefix' => __NAMESPACE__];
+		$container->extension('doctrine', ['orm' => ['mappings' => ['App' => $entities]]]);
 		if ($this->environment !== 'stock') {
 			$container->extension('redislock', [
-				'dsn' => 'redislock://127.0.0.1:%env(TEST_LOCK_PORT)%',
+				'dsn' => '%env(REDISLOCK_DSN)%',
 				'fence_connections' => ['default'],
 				'messenger' => ['grace' => null, 'max_delay' => 1],
 			]);
 		}
-		$container->services()->set('logger', NullLogger::class)->set(Handler::class)->autowire()->autoconfigure();
+		$container->services()->set(Handler::class)->autowire()->autoconfigure();
 	}
 }
 
-$database = json_decode(getenv('TEST_DATABASE'), true);
-Shop::export([
-	'DATABASE_URL' => Shop::urlOf($database),
-	'DATABASE_TIMEOUT' => (string) ($database['options'][\PDO::ATTR_TIMEOUT] ?? 60),
-	'QUEUE_URL' => Shop::urlOf(json_decode(getenv('TEST_QUEUE'), true)),
-]);
-$kernel = new Kernel(getenv('TEST_STOCK') ? 'stock' : 'prod', false);
-(new Application($kernel))->run(new StringInput('messenger:consume async --sleep=0.01 --quiet'));
+(new BankKernel(getenv('TEST_STOCK') ? 'stock' : 'prod', false))->consume();
