@@ -53,6 +53,7 @@ final class MessageLabel
 		$mayBeSender = $holder === null || str_ends_with($labelAtWork, self::SENDER);
 		// A retry has a new id. A transport that redelivers by itself keeps the id, and adds no stamp.
 		return $envelope->last(RedeliveryStamp::class) !== null
+			|| $envelope->last(ContentionStamp::class)?->count > 0
 			|| ($mayBeSender && self::isMarked($envelope))
 			|| ($envelope->last(TransportMessageIdStamp::class) !== null && $labelAtWork === self::of($envelope));
 	}
