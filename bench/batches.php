@@ -49,7 +49,6 @@ function measure_renewal(int $rounds): void
 		'CPU to acquire', "CPU to hold $seconds s", 'memory',
 	]];
 	foreach (['cluster' => '', 'cluster, `replicas=1`' => '?replicas=1'] as $name => $query) {
-		$first = null;
 		foreach ($rounds > 1 ? [1000, 10_000] : [1000] as $count) {
 			$network->ask(0);
 			$holder = new Worker($code, [$dsn . $query, $count]);
@@ -60,14 +59,12 @@ function measure_renewal(int $rounds): void
 			[$renewing, $memory, $lost] = $holder->ask($seconds);
 			$holder->end();
 			$trips = $network->ask('count')[0] * 1000 / max(1, scripts_run($cluster) - $before);
-			$row = [$first === null ? $name : '', number_format($count), (string) $lost, sprintf('%.1f', $trips)];
+			$row = [$count === 1000 ? $name : '', number_format($count), (string) $lost, sprintf('%.1f', $trips)];
 			$costs = [$acquiring * 1e3, $renewing * 1e3, $memory];
 			foreach (['%.0f ms', '%.1f ms', '%.1f MB'] as $i => $format) {
-				$growth = $first === null ? '' : sprintf(', %.1f ×', $costs[$i] / $first[$i]);
-				$row[] = sprintf($format, $costs[$i]) . $growth;
+				$row[] = sprintf($format, $costs[$i]);
 			}
 			$rows[] = $row;
-			$first = $costs;
 		}
 	}
 	table($rows);

@@ -134,7 +134,7 @@ function measure_fibers(int $rounds): void
 	};
 
 	RedisLock::setScheduler(new RevoltScheduler());
-	$rows = [['hand-overs a second', 'redislock', '`SET NX` every 10 ms', 'ratio']];
+	$rows = [['hand-overs a second', 'redislock', '`SET NX` every 10 ms']];
 	foreach ([100, 1000] as $fibers) {
 		$ours = $theirs = [];
 		for ($round = 0; $round < $rounds; $round++) {
@@ -142,7 +142,7 @@ function measure_fibers(int $rounds): void
 			$theirs[] = fiber_hand_overs($fibers, $polling);
 		}
 		$medians = array_map(number_format(...), [percentile($ours), percentile($theirs)]);
-		$rows[] = [number_format($fibers) . ' fibers', ...$medians, ratio($ours, $theirs)];
+		$rows[] = [number_format($fibers) . ' fibers', ...$medians];
 	}
 	table($rows);
 	measure_waiting_names($server, $redis);

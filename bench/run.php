@@ -199,8 +199,9 @@ function measure_network(): void
 			$first = array_key_first($who);
 			foreach ($who as $library => $name) {
 				$rows[$row] ??= [$library === $first ? $line : '', $name];
-				$ratio = $library === $first ? '' : ', ' . ratio($seconds[$library], $seconds[$first]);
-				$rows[$row++][] = us(percentile($seconds[$library])) . $ratio;
+				$rows[$row++][] = $library === $first
+					? us(percentile($seconds[$library]))
+					: ratio($seconds[$library], $seconds[$first]);
 			}
 		}
 		if ($ms === 1 && OPTIONS['write']) {
@@ -220,14 +221,11 @@ function measure_cycle(): void
 	$libraries = [...$builds, 'redislock, not counting', 'redislock, with holder details', ...(OPTIONS['peers'] ? ['phpredis by hand, with a fence'] : [])];
 	$tcp = race(workers($libraries, [$server->tcpDsn()]), 1000, [$server]);
 	$unix = race(workers($libraries, [$server->dsn()]), 1000, [$server]);
-	$rows = [['acquire and release', 'TCP', 'TCP, redislock ÷ row', 'unix socket', 'socket, redislock ÷ row',
-		'client instructions', 'instructions, redislock ÷ row']];
+	$rows = [['acquire and release', 'TCP, redislock ÷ row', 'socket, redislock ÷ row', 'client instructions']];
 	foreach ($libraries as $library) {
-		$counts[$library] = instructions($library, $server->dsn());
 		$name = strtr($library, ['the other build' => (string) getenv('BENCH_AGAINST'), 'not counting' => 'metrics off']);
-		$rows[] = [$name, us(percentile($tcp[$library])), ratio($tcp['redislock'], $tcp[$library]),
-			us(percentile($unix[$library])), ratio($unix['redislock'], $unix[$library]),
-			number_format($counts[$library]), sprintf('%.3f ×', $counts['redislock'] / $counts[$library])];
+		$rows[] = [$name, ratio($tcp['redislock'], $tcp[$library]), ratio($unix['redislock'], $unix[$library]),
+			number_format(instructions($library, $server->dsn()))];
 	}
 	table($rows);
 
@@ -312,10 +310,10 @@ function measure_quorum(): void
 	$quorum->cont(3, 4);
 	$ports = far_away($dsns, 1, $network);
 	$far = race(workers($libraries, array_map(static fn (int $port) => "redis://127.0.0.1:$port", $ports)), 50);
-	$rows = [['acquire and release on 5 servers', 'all up', 'all up, redislock ÷ row', '2 of them stopped', '1 ms away']];
+	$rows = [['acquire and release on 5 servers', 'all up', '2 of them stopped', '1 ms away']];
 	foreach ($libraries as $library) {
 		$stopped = isset($gone[$library]) ? us(percentile($gone[$library])) : 'waits for its timeouts';
-		$rows[] = [$library, us(percentile($up[$library])), ratio($up['redislock'], $up[$library]), $stopped, us(percentile($far[$library]))];
+		$rows[] = [$library, us(percentile($up[$library])), $stopped, us(percentile($far[$library]))];
 	}
 	table($rows);
 }

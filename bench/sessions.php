@@ -98,13 +98,12 @@ function measure_sessions(int $rounds): void
 		array_column($bursts[$name] ?? [], 'seconds'),
 	);
 	$total = SESSION_BURST * $rounds;
-	$rows = [['handler', 'p50', 'p99', 'p99 ÷ files', 'commands a request', "refused of $total", 'lost silently']];
+	$rows = [['handler', 'p50', 'p99', 'commands a request', "refused of $total", 'lost silently']];
 	foreach ($handlers as $name => $query) {
 		$rows[] = [
 			$name,
 			sprintf('%.0f ms', 1e3 * percentile($times($name, 50) ?: [NAN])),
 			sprintf('%.0f ms', 1e3 * percentile($times($name, 99) ?: [NAN])),
-			ratio($times($name, 99), $times('files', 99)),
 			// In a burst of its own, because MONITOR slows the server.
 			sprintf('%.1f', session_burst($fpm, $query, $server)['commands'] / SESSION_BURST),
 			(string) array_sum(array_column($bursts[$name] ?? [], 'refused')),
