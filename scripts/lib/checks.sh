@@ -109,7 +109,7 @@ every_php_file_parses() {
 		}') 2>&1
 }
 
-# Each row of the tables of faults in docs/internals/faults.md names the tests that prove it, and each of them is there.
+# Each row of the tables of faults in tests/php/README.md names the tests that prove it, and each of them is there.
 rows_name_tests() {
 	local row names= name header=
 	while IFS= read -r row; do
@@ -125,7 +125,7 @@ rows_name_tests() {
 		for name in ${names//,/ }; do
 			compgen -G "$root/tests/php/$name.phpt" >/dev/null || echo "tests/php/$name.phpt is not there: $row"
 		done
-	done <"$root/docs/internals/faults.md"
+	done <"$root/tests/php/README.md"
 	[ -n "$names" ] || echo "found no table of faults"
 }
 
@@ -149,5 +149,5 @@ run_checks() {
 	check "check: PHP files parse" every_php_file_parses
 	check "check: links in the documentation lead to headings" links_lead_to_headings
 	check "check: workflows name files that are there" workflows_name_files
-	check "check: docs/internals/faults.md names a test for each fault" rows_name_tests
+	check "check: tests/php/README.md names a test for each fault" rows_name_tests
 }
