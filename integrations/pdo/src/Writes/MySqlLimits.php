@@ -1,0 +1,66 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use Closure;
+use PDO;
+use PDOException;
+use RedisLock\Pdo\CannotFenceException;
+use Throwable;
+
+/**
+ * What a fenced job cannot do on MySQL and MariaDB, because our statements would change its meaning.
+ *
+ * @internal
+ */
+final class MySqlLimits
+{
+	/** "Commands out of sync". */
+	private const RESULT_IS_OPEN = 2014;
+
+	/**
+	 * @param Closure(): bool $inTransaction asked only if it matters, because it may send SQL
+	 * @throws CannotFenceException
+	 */
+	public static function check(
+		Statement $statement,
+		FenceTable $table,
+		bool $followsOurCommit,
+		bool $hasResult,
+		Closure $inTransaction,
+	): void {
+		$leavesResults = $statement->kind === StatementKind::Write && ($hasResult && $statement->isScript()
+			|| $statement->hasReturning() && (!$hasResult || self::isUnbuffered($table)));
+		$problem = match (true) {
+			$statement->takesOverTransactions() =>
+				'LOCK TABLES, XA and SET autocommit cannot be fenced. Use a transaction, or Unfenced::run()',
+			$followsOurCommit && $statement->readsDiagnostics() =>
+				'ROW_COUNT() and warnings would describe the fence check. Put the write and this in one transaction',
+			$leavesResults && !$inTransaction() =>
+				'A write that leaves unread results can be fenced only inside a transaction',
+			default => null,
+		};
+		if ($problem !== null) {
+			throw new CannotFenceException($problem);
+		}
+	}
+
+	public static function isUnbuffered(FenceTable $table): bool
+	{
+		if ($table->driver !== 'mysql') {
+			return false;
+		}
+		$prefix = PHP_VERSION_ID >= 80400 ? 'Pdo\Mysql::ATTR_' : PDO::class . '::MYSQL_ATTR_';
+		return !$table->pdo()->getAttribute(constant("{$prefix}USE_BUFFERED_QUERY"));
+	}
+
+	/** Whether a statement has failed because an unbuffered result was still open. */
+	public static function isBusy(Throwable $problem, FenceTable $table): bool
+	{
+		$cause = $problem instanceof PDOException ? $problem : $problem->getPrevious();
+		return $cause instanceof PDOException
+			&& ($cause->errorInfo[1] ?? null) === self::RESULT_IS_OPEN
+			&& self::isUnbuffered($table);
+	}
+}
