@@ -31,10 +31,10 @@ final class Once
 
 	public function __construct(
 		public readonly FencedConnection $session,
-		private readonly FenceTable $table,
+		private readonly TransactionStatus $status,
 		private readonly IdRow $row,
 	) {
-		$this->setbacks = $session->setbacks;
+		$this->setbacks = $status->setbacks();
 	}
 
 	/** @param FencedConnection $session has the same name as ours. After a reconnect it is another one */
@@ -58,10 +58,10 @@ final class Once
 	/** Whether the transaction is open and still has the id. It asks the table only after an error or a rollback. */
 	public function isIntact(): bool
 	{
-		if ($this->setbacks !== $this->session->setbacks && !$this->table->has($this->row)) {
+		if ($this->setbacks !== $this->status->setbacks() && !$this->session->table->has($this->row)) {
 			return false;
 		}
-		$this->setbacks = $this->session->setbacks;
-		return $this->table->inTransaction();
+		$this->setbacks = $this->status->setbacks();
+		return $this->session->table->inTransaction();
 	}
 }
