@@ -46,11 +46,13 @@ final class LargeCleanUpTest extends TestCase
 			// The statistics know of no old row, as on the day on which the first ids become old.
 			'pgsql' => "ALTER TABLE redislock_fences SET (autovacuum_enabled = off);
 				$insert sha256(int4send(seq)), $now, seq FROM generate_series(1, $rows) AS seq;
-				ANALYZE redislock_fences; UPDATE redislock_fences SET fence = fence - $age WHERE checks BETWEEN 1 AND $old;
+				ANALYZE redislock_fences;
+				UPDATE redislock_fences SET fence = fence - $age WHERE checks BETWEEN 1 AND $old;
 				SET max_parallel_workers_per_gather = 0",
 			'mysql' => "$insert UNHEX(SHA2(seq, 256)) AS id, $fence, seq FROM (
 				WITH RECURSIVE digits (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM digits WHERE n < 999)
-				SELECT a.n * 1000 + b.n + 1 AS seq FROM digits a, digits b WHERE a.n < $rows / 1000) numbers ORDER BY id",
+				SELECT a.n * 1000 + b.n + 1 AS seq FROM digits a, digits b
+				WHERE a.n < $rows / 1000) numbers ORDER BY id",
 			'sqlite' => "PRAGMA synchronous = OFF;
 				WITH RECURSIVE numbers (seq) AS (SELECT 1 UNION ALL SELECT seq + 1 FROM numbers WHERE seq < $rows)
 				$insert randomblob(16), $fence, seq FROM numbers",
