@@ -4,71 +4,148 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Writes;
 
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Driver\PDO\Exception as DriverException;
 use Doctrine\DBAL\Exception as DbalException;
+use PDOException;
+use Psr\Log\LoggerInterface;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Writes\Claim;
-use RedisLock\Pdo\Writes\FencedConnection;
+use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Writes\OnExit;
 use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Pdo\Writes\Unfinished;
 use RedisLock\Symfony\Messenger\Connections;
+use RedisLock\Symfony\Messenger\OnceMiddleware;
 use Throwable;
 
-/** @internal MessageLock::once() */
+/** @internal The transaction of MessageLock::once() and of the service Once. */
 final class Once
 {
 	public const NO_FENCE = 'once() needs fenceWrites: true, and its connection in redislock.fence_connections. '
+		. 'Work that needs no lock calls RedisLock\Symfony\Once::run(). '
 		. 'A test that builds the MessageLock itself passes doctrine: $managerRegistry.';
 
-	public function __construct(private readonly Databases $databases, private readonly ?Connections $worker = null)
-	{
+	private const DROPPED = 'once() has committed, but the message then failed. What the callback dispatched with '
+		. 'DispatchAfterCurrentBusStamp is lost. Dispatch it after once(), whatever that returns';
+
+	public function __construct(
+		private readonly Databases $databases,
+		private readonly ?Connections $connections = null,
+		private readonly ?OnceMiddleware $bus = null,
+		private readonly ?LoggerInterface $logger = null,
+	) {
 	}
 
 	/** @param Claim|null $own for a handler that is called without the bus */
-	public function run(string $id, callable $callback, ?string $name, ?Claim $own): bool
+	public function runFenced(string $id, callable $callback, ?string $name, ?Claim $own): bool
 	{
 		$name ??= $this->databases->defaultName();
-		$scope = Scope::open(array_filter([$own]), [$name]);
-		try {
-			$claim = array_reverse(Scope::claimsOn($name))[0] ?? throw new CannotFenceException(self::NO_FENCE);
-			return $this->transaction($this->databases->primary($name), $name, $claim, $id, $callback);
-		} finally {
-			$scope->close();
-		}
+		$claim = $own ?? array_reverse(Scope::claimsOn($name))[0] ?? throw new CannotFenceException(self::NO_FENCE);
+		return $this->run($id, $callback, $name, $claim->prefix, $claim);
 	}
 
-	private function transaction(Connection $db, string $name, Claim $claim, string $id, callable $callback): bool
+	/** @param Claim|null $given that of MessageLock::once(). The claims of a running handler apply without it too */
+	public function run(string $id, callable $callback, ?string $name, ?string $prefix, ?Claim $given = null): bool
 	{
-		$flush = fn () => array_map(static fn ($manager) => $manager->flush(), $this->databases->managersOf($db));
-		// Earlier changes are not the callback's: they must neither depend on the id nor be lost with a rollback.
-		$flush();
-		[$level, $inUse] = [$db->getTransactionNestingLevel(), null];
+		$name ??= $this->databases->defaultName();
+		$claim = $given ?? array_reverse(Scope::claimsOn($name))[0] ?? null;
+		$row = new IdRow($id, $claim?->fence, $prefix);
+		$db = $this->databases->primary($name);
+		$call = new OnceCall($id, $name, array_filter([$claim]), $this->databases, $this->logger);
+		$level = $db->getTransactionNestingLevel();
 		try {
-			$db->beginTransaction();
-			$session = FencedConnection::of(Databases::pdo($db, $name), $name)
-				?? throw new CannotFenceException(self::NO_FENCE);
-			$hasRun = $session->once($claim, $id, function () use ($callback, $flush, &$inUse): void {
-				$inUse = array_filter(array_map(array_filter(...), $this->databases->loadedEntities()));
-				$callback();
-				$flush();
-			}, $db->getTransactionNestingLevel(...));
-			$db->commit();
-			return $hasRun;
+			return OnExit::guard(
+				fn (): bool => $this->transaction($db, $call, $row, $callback),
+				function () use ($db, $call, $level): void {
+					$this->undo($db, $call, $level);
+					$this->connections?->reopen();
+					$call->end();
+				},
+			);
 		} catch (Throwable $problem) {
-			// No flush may write the callback's changes, or silently skip those to an entity that was loaded before.
-			foreach ($inUse === null ? [] : $this->databases->managersOf($db) as $manager) {
-				$manager->clear();
-				if (isset($inUse[spl_object_id($manager)]) || !$manager->isOpen()) {
-					$manager->close();
-					$this->worker?->markStale();
-				}
+			$this->undo($db, $call, $level);
+			if ($problem instanceof PDOException && $given === null && $call->managersInUse === null) {
+				// Callers retry on DBAL's exceptions. Those of MessageLock::once() may rely on PDO's.
+				$problem = $db->getDriver()->getExceptionConverter()->convert(DriverException::new($problem), null);
 			}
-			self::rollBack($db, $level);
 			$saysSo = $problem instanceof DbalException || $problem instanceof NotInTransactionException;
 			if (!$saysSo && $db->getTransactionNestingLevel() < $level) {
 				// A caller that catches its callback's exception would go on without its transaction.
 				throw new NotInTransactionException('once() has lost the transaction of its caller', 0, $problem);
 			}
 			throw $problem;
+		} finally {
+			$call->end();
+		}
+	}
+
+	private function transaction(Connection $db, OnceCall $call, IdRow $row, callable $callback): bool
+	{
+		$flush = fn () => array_map(static fn ($manager) => $manager->flush(), $this->databases->managersOf($db));
+		if ($db->isTransactionActive()) {
+			// A rollback can then undo the first flush too.
+			$call->watch($db);
+		}
+		// Earlier changes are not the callback's: they must neither depend on the id nor be lost with a rollback.
+		$flush();
+		$db->beginTransaction();
+		$fence = DbalFence::of($db, $call->connection);
+		$caches = new Caches($this->databases, $db);
+		$work = static function () use ($db, $call, $caches, $callback, $flush): void {
+			$call->beforeCallback($db);
+			$caches->withoutStoringResults($callback);
+			$flush();
+		};
+		$hasRun = $fence->session()->onceFor($row, $work, $db->getTransactionNestingLevel(...));
+		$unfinished = $hasRun ? null : $fence->session()->table->markOf($row)?->exception($call->id);
+		$db->commit();
+		if ($call->hasWritten && $db->isTransactionActive()) {
+			$fence->afterRollback = $caches->evictEntities(...);
+		}
+		if (!$hasRun) {
+			$call->logSkip($unfinished);
+		}
+		$isInMessage = $this->bus?->afterOnce($unfinished, $call->deferred > 0 ? fn () => $this->mark($call, $row) : null);
+		if ($unfinished !== null && !$isInMessage && Scope::claimsOn($call->connection) === []) {
+			throw $unfinished;
+		}
+		return $hasRun;
+	}
+
+	private function mark(OnceCall $call, IdRow $row): void
+	{
+		if ($call->deferred === 0) {
+			return;
+		}
+		try {
+			$table = DbalFence::of($this->databases->primary($call->connection), $call->connection)->session()->table;
+			// The bus's transaction may have taken the id with it.
+			if (!$table->has($row)) {
+				return;
+			}
+			$table->mark($row, Unfinished::AfterCommit);
+		} catch (Throwable) {
+			// The message has its own failure, which this must not hide.
+		}
+		$call->log('warning', self::DROPPED);
+	}
+
+	private function undo(Connection $db, OnceCall $call, int $level): void
+	{
+		self::rollBack($db, $level);
+		if ($call->hasWritten) {
+			(new Caches($this->databases, $db))->evictEntities();
+		}
+		foreach ($this->databases->managersOf($db) as $manager) {
+			// No flush may write the callback's changes, or silently skip those to an entity that was loaded before.
+			if ($call->managersInUse !== null) {
+				$manager->clear();
+			}
+			if (isset($call->managersInUse[spl_object_id($manager)]) || !$manager->isOpen()) {
+				$manager->close();
+				$this->connections?->markStale();
+			}
 		}
 	}
 

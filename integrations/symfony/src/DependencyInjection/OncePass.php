@@ -1,0 +1,50 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\DependencyInjection;
+
+use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Checkpoint\DbalMiddleware;
+use RedisLock\Symfony\Once;
+use RedisLock\Symfony\Writes\Databases;
+use Symfony\Component\DependencyInjection\Compiler\AnalyzeServiceReferencesPass;
+use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\DependencyInjection\Definition;
+
+/**
+ * Gives the fence table and the DBAL middleware to an application that injects Once. Only autowiring shows that, and
+ * Doctrine has collected its middlewares by then.
+ *
+ * @internal
+ */
+final class OncePass implements CompilerPassInterface
+{
+	public function process(ContainerBuilder $container): void
+	{
+		if (!$container->hasDefinition(Databases::class) || !self::isUsed($container)) {
+			return;
+		}
+		$databases = $container->getDefinition(Databases::class)->replaceArgument(2, true);
+		foreach (array_keys((array) $container->getParameter('doctrine.connections')) as $name) {
+			$middleware = new Definition(DbalMiddleware::class, [new Definition(Checkpoints::class)]);
+			$isListed = in_array($name, $databases->getArgument(1), true);
+			if ($isListed) {
+				$middleware->addMethodCall('allowFencing', [$name, $databases->getArgument(4)]);
+			}
+			// On the other connections it only sees the writes that once() warns of.
+			if (!$container->has($isListed ? "redislock.fenced_writes.$name" : DbalMiddleware::class)) {
+				$configuration = $container->findDefinition("doctrine.dbal.{$name}_connection.configuration");
+				$others = array_column($configuration->getMethodCalls(), 1, 0)['setMiddlewares'][0] ?? [];
+				$configuration->addMethodCall('setMiddlewares', [[$middleware, ...$others]]);
+			}
+		}
+	}
+
+	private static function isUsed(ContainerBuilder $container): bool
+	{
+		(new AnalyzeServiceReferencesPass())->process($container);
+		return $container->findDefinition(Once::class)->isPublic()
+			|| $container->getCompiler()->getServiceReferenceGraph()->getNode(Once::class)->getInEdges() !== [];
+	}
+}

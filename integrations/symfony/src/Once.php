@@ -1,0 +1,34 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony;
+
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Symfony\Writes\Prefix;
+
+/**
+ * MessageLock::once() for code that holds no lock, such as a controller. It needs neither Redis nor the extension.
+ *
+ * It does not keep different ids apart. A callback that changes what it has read must lock those rows itself.
+ */
+final class Once
+{
+	/** @internal */
+	public function __construct(private readonly Writes\Once $once, private readonly Prefix $prefix)
+	{
+	}
+
+	/**
+	 * Runs the callback and a flush in a transaction that also records the id, unless the id is recorded already.
+	 * Inside a handler with fenceWrites, that transaction is fenced.
+	 *
+	 * @param string $id names the work: 1 to 1024 bytes, any bytes. MessageLock::once() has the same ids
+	 * @param string|null $connection one of redislock.fence_connections; null: Doctrine's default
+	 * @return bool false if the id was there, and the callback has not run
+	 * @throws CannotFenceException if that connection is not listed, or has no fence table
+	 */
+	public function run(string $id, callable $callback, ?string $connection = null): bool
+	{
+		return $this->once->run($id, $callback, $connection, $this->prefix->get());
+	}
+}

@@ -1,0 +1,69 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Writes;
+
+use Doctrine\DBAL\Connection;
+use Psr\Cache\CacheItemInterface;
+use RedisLock\Pdo\Writes\OnExit;
+use RedisLock\Worker\Uninterrupted;
+use Symfony\Component\Cache\Adapter\ProxyAdapter;
+use Throwable;
+
+/**
+ * Doctrine fills its shared caches without waiting for the commit. This keeps a retry from finding values there that
+ * were rolled back.
+ *
+ * @internal
+ */
+final class Caches
+{
+	public function __construct(private readonly Databases $databases, private readonly Connection $db)
+	{
+	}
+
+	/** The result cache cannot be cleared afterwards instead: its pool may hold the application's other items. */
+	public function withoutStoringResults(callable $callback): void
+	{
+		$replaced = [];
+		foreach ($this->databases->configurationsOf($this->db) as $configuration) {
+			$pool = $configuration->getResultCache();
+			if ($pool !== null) {
+				$replaced[] = [$configuration, $pool];
+				$configuration->setResultCache(new class ($pool) extends ProxyAdapter {
+					public function save(CacheItemInterface $item): bool
+					{
+						// A query that the callback has made keeps this pool.
+						return OnceCall::current() === [] && parent::save($item);
+					}
+				});
+			}
+		}
+		$restore = static function () use ($replaced): void {
+			foreach (array_reverse($replaced) as [$configuration, $pool]) {
+				$configuration->setResultCache($pool);
+			}
+		};
+		try {
+			OnExit::guard($callback, $restore);
+		} finally {
+			$restore();
+		}
+	}
+
+	/** Whole regions of the second-level cache, because any read after a write may have stored something. */
+	public function evictEntities(): void
+	{
+		foreach ($this->databases->managersOf($this->db) as $manager) {
+			try {
+				Uninterrupted::run(static function () use ($manager): void {
+					$manager->getCache()?->evictEntityRegions();
+					$manager->getCache()?->evictCollectionRegions();
+					$manager->getCache()?->evictQueryRegions();
+				});
+			} catch (Throwable) {
+				// It must not hide the cause of the rollback. Symfony's pools log their own failures.
+			}
+		}
+	}
+}
