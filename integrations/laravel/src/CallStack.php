@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel;
 
+use Illuminate\Pipeline\Pipeline;
 use Illuminate\Queue\Middleware\WithoutOverlapping;
 
 /**
@@ -28,6 +29,23 @@ final class CallStack
 			}
 		}
 		return null;
+	}
+
+	/** @return list<object|null> the running middleware of the innermost job. For a closure: its $this */
+	public static function jobMiddleware(): array
+	{
+		$middleware = [];
+		$frames = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS);
+		foreach ($frames as $depth => $frame) {
+			if ($frame['function'] === 'dispatchThroughMiddleware') {
+				break;
+			}
+			$object = $frame['object'] ?? null;
+			if (($frames[$depth + 1]['object'] ?? null) instanceof Pipeline && !$object instanceof Pipeline) {
+				$middleware[] = $object;
+			}
+		}
+		return $middleware;
 	}
 
 	/** @return object|null the job, if Laravel's WithoutOverlapping itself is calling the store, and not code under it */

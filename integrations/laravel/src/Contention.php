@@ -16,7 +16,7 @@ use RedisLock\Laravel\Unique\QueuedJobs;
 use ReflectionProperty;
 
 /**
- * Refunds the attempt of a job that found its lock held, for Fenced::requeueFor().
+ * Refunds the attempt of a job that found its lock held, for Fenced::writes() and requeueFor().
  *
  * Laravel has no API for that, and a dispatched copy would advance the job's chain and batch and free its unique lock.
  * So this edits the reserved job, which Laravel then releases as usual.
@@ -26,6 +26,8 @@ use ReflectionProperty;
 final class Contention
 {
 	private const FIELD = 'redislock_contention';
+
+	private const DEFAULT_SECONDS = 86400;
 
 	/** Atomic, so that a killed worker neither loses nor duplicates the job. */
 	private const REPLACE = <<<'LUA'
@@ -37,9 +39,10 @@ final class Contention
 
 	public readonly int $refunds;
 
-	private readonly int $since;
+	/** When the job first found its lock held, or else now. */
+	public readonly int $since;
 
-	private function __construct(private readonly RedisJob|DatabaseJob $job, private readonly int $seconds)
+	private function __construct(public readonly RedisJob|DatabaseJob $job, private readonly int $seconds)
 	{
 		$payload = $job->payload();
 		$record = $payload[self::FIELD] ?? null;
@@ -61,6 +64,18 @@ final class Contention
 		};
 	}
 
+	/** For a job without requeueFor(). */
+	public static function byDefault(mixed $job): ?self
+	{
+		return self::knows($job) ? new self($job, self::DEFAULT_SECONDS) : null;
+	}
+
+	/** Not the subclass of a package, as for MongoDB: it may store its jobs in another way. */
+	public static function knows(mixed $job): bool
+	{
+		return in_array(get_debug_type($job), [RedisJob::class, DatabaseJob::class], true);
+	}
+
 	/** queue:retry resets the attempts, so the time starts again too. */
 	public static function reset(JobRetryRequested $event): void
 	{
@@ -71,16 +86,28 @@ final class Contention
 		}
 	}
 
-	/** @return int $delay, shortened so that the job returns when its time ends */
-	public function refund(int $delay): int
+	/** From this time on, contention uses the job's tries. */
+	public function end(): int
 	{
-		$left = $this->since + $this->seconds - Carbon::now()->getTimestamp();
+		return $this->since + $this->seconds;
+	}
+
+	/**
+	 * @param array<string, string> $fields to add to the payload
+	 * @return int $delay, shortened so that the job returns when its time ends
+	 */
+	public function refund(int $delay, array $fields = []): int
+	{
+		$left = $this->end() - Carbon::now()->getTimestamp();
 		if ($left <= 0) {
 			return $delay;
 		}
 		// Unlike the reserved copy, the raw body of a Redis job does not count this attempt yet.
 		$payload = json_decode($this->job->getRawBody(), flags: JSON_THROW_ON_ERROR);
 		$payload->{self::FIELD} = [$this->since, $this->refunds + 1, ...(array) ($payload->retry_of ?? [])];
+		foreach ($fields as $name => $value) {
+			$payload->$name = $value;
+		}
 		if ($this->job instanceof RedisJob) {
 			self::replaceInRedis($this->job, self::encode($payload));
 		} else {

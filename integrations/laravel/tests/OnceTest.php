@@ -263,6 +263,7 @@ final class OnceTest extends DatabaseTestCase
 
 	public function testWhatWritesStandsFor(): void
 	{
-		$this->assertEquals((new Fenced('a'))->fenceWrites()->waitFor(2)->interruptAfter(INF), Fenced::writes('a'));
+		$waiting = (new Fenced('a'))->fenceWrites()->waitFor(2)->interruptAfter(INF);
+		$this->assertEquals($waiting, Fenced::writes('a')->waitFor(2));
 	}
 }

@@ -23,7 +23,7 @@ final class Holder implements Stringable
 		public readonly string $label,
 		private readonly int $pid,
 		private readonly string $host,
-		private readonly int $since,
+		public readonly int $since,
 		public readonly bool $isFinished,
 		public readonly int $others,
 	) {

@@ -1,0 +1,131 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Queue;
+
+use Illuminate\Database\Query\Builder;
+use Illuminate\Queue\DatabaseQueue;
+use Illuminate\Queue\Jobs\DatabaseJob;
+use Illuminate\Queue\Jobs\Job;
+use Illuminate\Queue\Jobs\RedisJob;
+use Illuminate\Support\Carbon;
+use RedisLock\Laravel\Unique\QueuedJobs;
+use ReflectionProperty;
+
+/**
+ * The jobs that are parked for one lock in the queue of a given job. Each is an ordinary delayed job, and waking it
+ * only ends its delay. So no failure here can lose or double a job.
+ *
+ * @internal
+ */
+final class ParkedJobs
+{
+	private const FIELD = 'redislock_parked';
+
+	/** A job that is parked again replaces its earlier entry. */
+	private const ADD = <<<'LUA'
+		redis.call('ZREM', KEYS[1], ARGV[1])
+		redis.call('ZADD', KEYS[1], ARGV[2], ARGV[3])
+		return redis.call('EXPIRE', KEYS[1], ARGV[4])
+		LUA;
+
+	/** Skips the jobs that are no longer delayed. The last key wakes a worker that blocks. */
+	private const WAKE = <<<'LUA'
+		for _ = 1, 1000 do
+			local job = redis.call('ZPOPMIN', KEYS[1])[1]
+			if not job then break end
+			if redis.call('ZREM', KEYS[2], job) == 1 then
+				redis.call('LPUSH', KEYS[3], job)
+				return redis.call('RPUSH', KEYS[4], 1)
+			end
+		end
+		return 0
+		LUA;
+
+	/**
+	 * @param string $tag identifies the lock, in hexadecimal digits
+	 * @param int $longestDelay in seconds
+	 */
+	public function __construct(
+		private readonly RedisJob|DatabaseJob $job,
+		private readonly string $tag,
+		private readonly int $longestDelay,
+	) {
+	}
+
+	/** @return array<string, string> what add() needs in the job's payload */
+	public function fields(): array
+	{
+		// In Redis, the job's place in line. In a database, the id: a job that backs off later has another row.
+		return [self::FIELD => $this->job instanceof RedisJob
+			? $this->job->payload()[self::FIELD] ?? sprintf('%.6F', microtime(true))
+			: "$this->tag:{$this->job->getJobId()}"];
+	}
+
+	/** Releases the job for $delay seconds. */
+	public function add(int $delay): void
+	{
+		if ($this->job instanceof RedisJob) {
+			$this->job->release($delay);
+			$payload = $this->job->getReservedJob();
+			$place = (string) (float) (json_decode($payload, true)[self::FIELD] ?? 0);
+			$this->evaluate($this->job, self::ADD, $this->job->getRawBody(), $place, $payload, $this->longestDelay + 1);
+			return;
+		}
+		// Laravel's release() would insert a new row, behind all others. This one keeps its place.
+		$row = $this->job->getJobRecord();
+		// @phpstan-ignore property.notFound (the record has the row's columns)
+		$this->rows()->where('id', $this->job->getJobId())->where('reserved_at', $row->reserved_at)->update([
+			'payload' => $this->job->getRawBody(),
+			'attempts' => $this->job->attempts(),
+			'reserved_at' => null,
+			'available_at' => Carbon::now()->getTimestamp() + $delay,
+		]);
+		(new ReflectionProperty(Job::class, 'released'))->setValue($this->job, true);
+	}
+
+	/**
+	 * Moves the job that was parked first to the front of the queue.
+	 *
+	 * @param callable(): bool $isWanted asked only if a job may be parked
+	 */
+	public function wakeOne(callable $isWanted): void
+	{
+		if ($this->job instanceof RedisJob) {
+			if ($this->evaluate($this->job, "return redis.call('EXISTS', KEYS[1])") && $isWanted()) {
+				$this->evaluate($this->job, self::WAKE);
+			}
+			return;
+		}
+		$now = Carbon::now()->getTimestamp();
+		// Parked rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
+		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
+			->where(fn (Builder $rows) => $rows->where('available_at', '<=', $now)
+				->orWhere('payload', 'like', "%\"$this->tag:%"))
+			->orderBy('id')->limit(20)->pluck('available_at', 'id');
+		$delayed = $rows->filter(static fn (int|string $at): bool => $at > $now)->keys();
+		foreach ($delayed->isNotEmpty() && $isWanted() ? $delayed : [] as $id) {
+			$row = $this->rows()->where('id', $id)->where('payload', 'like', "%\"$this->tag:$id\"%");
+			if ($row->where('available_at', '>', $now)->update(['available_at' => $now]) > 0) {
+				return;
+			}
+		}
+	}
+
+	/** The keys begin with that of the queue, so they share its slot in a cluster. */
+	private function evaluate(RedisJob $job, string $script, string|int ...$arguments): mixed
+	{
+		$queue = QueuedJobs::redisKey($job->getRedisQueue(), $job->getQueue());
+		$keys = ["$queue:parked:$this->tag", "$queue:delayed", $queue, "$queue:notify"];
+		// @phpstan-ignore-next-line Laravel's eval() has other parameters than that of phpredis
+		return $job->getRedisQueue()->getConnection()->eval($script, count($keys), ...$keys, ...$arguments);
+	}
+
+	private function rows(): Builder
+	{
+		$queue = (new ReflectionProperty(DatabaseJob::class, 'database'))->getValue($this->job);
+		$table = (new ReflectionProperty(DatabaseQueue::class, 'table'))->getValue($queue);
+		return $queue->getDatabase()->table($table)->useWritePdo()->where('queue', $this->job->getQueue());
+	}
+}

@@ -1,0 +1,384 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use App\Jobs\PlainJob;
+use App\Jobs\ScriptedJob;
+use App\Jobs\UniqueUntilProcessingJob;
+use Cluster;
+use Illuminate\Cache\RateLimiting\Limit;
+use Illuminate\Queue\Middleware\RateLimited;
+use Illuminate\Queue\Middleware\SkipIfBatchCancelled;
+use Illuminate\Support\Facades\Artisan;
+use Illuminate\Support\Facades\Bus;
+use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Queue;
+use Illuminate\Support\Facades\RateLimiter;
+use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
+use RedisLock\Laravel\Tests\Support\Process;
+
+require_once __DIR__ . '/../../../tests/php/include/cluster.inc';
+
+/** Under Fenced::writes(), a contended job waits in its queue, and the release of the lock wakes it. */
+final class ParkingTest extends ContendedQueueTestCase
+{
+	/** A worker for one job. It is killed once that event is over and so many commands have gone to its queue. */
+	private const KILLED_WORKER = <<<'PHP'
+		[$event, $left, $isArmed] = [$argv[2], (int) $argv[3], false];
+		$step = function () use (&$left, &$isArmed) {
+			if ($isArmed && $left-- === 0) {
+				posix_kill(getmypid(), SIGKILL);
+			}
+		};
+		Event::listen($event, function () use (&$isArmed, $step) {
+			$isArmed = true;
+			$step();
+		});
+		app('redis')->enableEvents();
+		app('redis')->connection('queue')->listen($step);
+		DB::listen($step);
+		Artisan::call('queue:work', ['--once' => true]);
+		PHP;
+
+	#[DataProvider('queues')]
+	public function testSixtyJobsWithOneTry($queue): void
+	{
+		$this->useQueue($queue);
+		dispatch(self::job('holder', [['await go']]));
+		array_map(fn () => $this->worker(), range(1, 3));
+		$this->assertHeard('begun', 'holder');
+		foreach (range(1, 60) as $id) {
+			dispatch(self::job("$id"));
+		}
+		dispatch(new PlainJob('unrelated'));
+		$this->assertHeard('begun', 'unrelated');
+		$this->assertHeard('done', 'unrelated');
+		$this->until(fn () => $this->refusals() === 60);
+		$this->tell('go');
+		$this->assertHeard('done', 'holder');
+		$done = array_map(fn () => $this->assertHeard('done', $this->hear()['job'], 1)['job'], range(1, 60));
+		$this->assertEqualsCanonicalizing(range(1, 60), $done);
+		$this->until(fn () => $this->jobsInQueue() === 0);
+		$this->assertNothingSaid();
+		$this->assertNothingLeft();
+	}
+
+	#[TestWith(['redis', 'phpredis', 'one server'])]
+	#[TestWith(['redis', 'predis', 'one server'])]
+	#[TestWith(['redis', 'phpredis', 'cluster'])]
+	#[TestWith(['redis', 'predis', 'cluster'])]
+	#[TestWith(['redis', 'phpredis', 'quorum'])]
+	#[TestWith(['database', 'phpredis', 'one server'])]
+	#[TestWith(['database', 'phpredis', 'quorum'])]
+	public function testParkedJobsReturnInOrderBeforeTheBacklog($queue, $client, $deployment): void
+	{
+		$this->useClient($client);
+		$this->useQueue($queue);
+		$servers = match ($deployment) {
+			'cluster' => $this->useCluster(),
+			'quorum' => $this->useQuorum(),
+			default => null,
+		};
+		$name = config("queue.connections.$queue.queue");
+		($lock = Cache::lock('a', 100))->get();
+		array_map(fn ($id) => dispatch(self::job($id)), ['1', '2', '3']);
+		$this->runJobs(3, $name);
+		// They return by themselves, in any order, and keep their places.
+		$this->travel(600)->seconds();
+		Cache::client()->lock('redislock:waiter:' . hash('xxh128', $this->key('a')) . ":$name", 100, false)->acquire();
+		$this->runJobs(3, $name);
+		$this->assertSame(6, $this->refusals());
+		$lock->release();
+
+		dispatch(self::job('holder', [['throw x']]));
+		array_map(fn () => dispatch(new PlainJob('backlog')), range(1, 25));
+		$this->runJobs(29, $name);
+		$this->assertSame(['1', '2', '3', ...array_fill(0, 25, 'backlog')], $this->jobsThatSaid());
+		$this->assertSame(0, $this->jobsInQueue());
+		foreach ($servers instanceof Cluster ? $servers->nodes : [] as $node) {
+			$this->assertSame([], $node->connect()->must('KEYS', '*parked*'));
+		}
+		$this->assertSame([], $this->redis(2)->keys("*$this->id*parked*"));
+	}
+
+	#[DataProvider('queues')]
+	public function testTheHolderEndsJustBeforeTheJobIsParked($queue): void
+	{
+		$this->useQueue($queue);
+		($lock = Cache::lock('a', 600))->get();
+		app('log')->listen(fn () => $lock->release());
+		dispatch(self::job('1'));
+		$this->runJobs(2);
+		$this->assertSame([1, ['1']], [$this->refusals(), $this->jobsThatSaid()]);
+		$this->assertNothingLeft();
+	}
+
+	#[TestWith(['redis', 'JobProcessing'], 'redis, parking')]
+	#[TestWith(['redis', 'JobProcessed'], 'redis, waking')]
+	#[TestWith(['database', 'JobProcessing'], 'database, parking')]
+	#[TestWith(['database', 'JobProcessed'], 'database, waking')]
+	public function testAWorkerIsKilledAtEachStep($queue, $event): void
+	{
+		$this->useQueue($queue);
+		$steps = 0;
+		do {
+			$this->travelBack();
+			($lock = Cache::lock('a', 600))->get();
+			// As in Laravel, the kill may cost a try.
+			dispatch(tap(self::job('parked'), fn ($job) => $job->tries = $event === 'JobProcessing' ? 2 : 1));
+			if ($event === 'JobProcessed') {
+				$this->runJobs();
+				$lock->release();
+				dispatch(self::job('holder'));
+			}
+			$arguments = [self::KILLED_WORKER, "Illuminate\\Queue\\Events\\$event", (string) $steps++];
+			$status = ($worker = $this->phpProcess('-r', Process::EVALUATE, ...$arguments))->wait();
+			$this->assertContains($status, [0, -SIGKILL], $worker->output());
+			$this->assertSame(1, $this->jobsInQueue(), "step $steps");
+			$lock->release();
+			$this->travel(700)->seconds();
+			$this->runJobs(2);
+			$this->assertSame($event === 'JobProcessed' ? ['holder', 'parked'] : ['parked'], $this->jobsThatSaid());
+			$this->assertNothingLeft();
+		} while ($status !== 0);
+		$this->assertGreaterThan(3, $steps);
+	}
+
+	#[DataProvider('queues')]
+	public function testAClearedJobIsNotWoken($queue): void
+	{
+		$this->useQueue($queue);
+		$this->park(self::job('cleared'));
+		Artisan::call('queue:clear', ['--force' => true]);
+		foreach ($this->redis(2)->keys("*$this->id*parked*") as $key) {
+			$this->assertContains($this->redis(2)->ttl($key), range(1, 601));
+		}
+		dispatch(self::job('holder'));
+		$this->runJobs(2);
+		$this->assertSame(['holder'], $this->jobsThatSaid());
+		$this->assertNothingLeft();
+	}
+
+	#[DataProvider('queues')]
+	public function testAReleaseWakesOnlyJobsOfItsLockTenantAndQueue($queue): void
+	{
+		$this->useQueue($queue);
+		$this->park(self::job('other queue')->onQueue("$this->id-low"));
+		$this->park(self::job('other lock', lock: 'b'), 'b');
+		$this->store()->setPrefix("$this->id:tenant:");
+		$this->park(self::job('other tenant'));
+		$this->store()->setPrefix("$this->id:");
+		$this->park(self::job('woken'));
+		dispatch(self::job('holder'));
+		$this->runJobs(5, "$this->id,$this->id-low");
+		$this->assertSame(['holder', 'woken'], $this->jobsThatSaid());
+
+		// This holder leaves its tenant before it ends.
+		$this->store()->setPrefix("$this->id:tenant:");
+		$leave = fn () => $this->store()->setPrefix("$this->id:");
+		dispatch(new ScriptedJob($leave, [Fenced::writes('a')->releaseAfter(600, 600)]));
+		$this->runJobs(3);
+		$this->assertSame(['other tenant'], $this->jobsThatSaid());
+		$this->travel(600)->seconds();
+		$this->runJobs(3, "$this->id,$this->id-low");
+		$this->assertSame(['other lock', 'other queue'], $this->jobsThatSaid());
+		$this->assertNothingLeft();
+	}
+
+	#[DataProvider('queues')]
+	public function testAReleaseDoesNotEndTheOwnDelayOfAJobThatWasParked($queue): void
+	{
+		$this->useQueue($queue);
+		$this->park(tap(self::job('1', [['release 500']]), fn ($job) => $job->tries = 5));
+		array_map(fn () => dispatch(self::job('holder')), [1, 2]);
+		$this->runJobs(5);
+		$this->assertSame(['holder', '1', 'holder'], $this->jobsThatSaid());
+		$this->assertSame(1, $this->jobsInQueue());
+	}
+
+	#[DataProvider('queues')]
+	public function testAChainABatchAndAJobThatIsUniqueUntilProcessing($queue): void
+	{
+		$this->useQueue($queue);
+		($lock = Cache::lock('a', 600))->get();
+		$fenced = Fenced::writes('a')->releaseAfter(600, 600);
+		Bus::chain([self::job('first'), self::job('second')])->dispatch();
+		$batch = Bus::batch([new ScriptedJob(fn () => null, [new SkipIfBatchCancelled(), $fenced])])->dispatch();
+		dispatch($unique = (new UniqueUntilProcessingJob('unique'))->through([$fenced]));
+		$this->runJobs(4);
+		$this->assertSame([3, [], 1], [$this->refusals(), $this->jobsThatSaid(), $batch->fresh()->pendingJobs]);
+
+		$lock->release();
+		dispatch(self::job('holder'));
+		$this->runJobs(6);
+		$this->assertSame(['holder', 'first', 'unique', 'second'], $this->jobsThatSaid());
+		$this->assertSame([0, 0], [$batch->fresh()->pendingJobs, $batch->fresh()->failedJobs]);
+		$this->assertFree(self::uniqueName($unique));
+		$this->assertNothingLeft();
+	}
+
+	#[DataProvider('queues')]
+	public function testAJobWithTwoLocks($queue): void
+	{
+		$this->useQueue($queue);
+		$locks = array_map(fn ($name) => Fenced::writes($name)->releaseAfter(600, 600), ['b', 'a']);
+		$this->park((new PlainJob('both'))->through($locks));
+		$this->assertFree('b');
+		dispatch(self::job('holder'));
+		$this->runJobs(2);
+		$this->assertSame(['holder', 'both'], $this->jobsThatSaid());
+		$this->assertNothingLeft();
+	}
+
+	#[DataProvider('queues')]
+	public function testContentionCountsNeitherAsATryNorAsAnException($queue): void
+	{
+		$this->useQueue($queue);
+		Queue::createPayloadUsing(fn () => ['maxExceptions' => 2]);
+		$this->park(tap(self::job('1', [['throw x']]), fn ($job) => $job->tries = 3));
+		$this->travel(600)->seconds();
+		Artisan::call('queue:work', ['--stop-when-empty' => true, '--sleep' => 0, '--memory' => 1024]);
+		$this->assertHeard('begun', '1', 1);
+		$this->assertHeard('begun', '1', 2);
+		$this->assertNothingSaid();
+		$this->assertStringStartsWith('RuntimeException: x', DB::table('failed_jobs')->sole()->exception);
+	}
+
+	#[TestWith(['a rate limiter'])]
+	#[TestWith(['a close retryUntil()'])]
+	#[TestWith(['waitFor()'])]
+	#[TestWith(['dontRelease()'])]
+	#[TestWith(['holdAtLeast()'])]
+	#[TestWith(['a payload of 1.3.0'])]
+	public function testAJobStillWaitsWith($case): void
+	{
+		RateLimiter::for('once', fn () => Limit::perHour(1));
+		Queue::createPayloadUsing(fn () => $case === 'a close retryUntil()' ? ['retryUntil' => time() + 50] : []);
+		$payload = 'O:24:"RedisLock\Laravel\Fenced":9:{s:30:"~name";s:1:"a";s:31:"~store";N;s:31:"~lease";N;'
+			. 's:30:"~wait";d:2;s:31:"~limit";N;s:38:"~releaseAfter";N;s:31:"~grace";d:INF;s:37:"~fenceWrites";a:0:{}'
+			. 's:33:"~release";b:1;}';
+		$middleware = match ($case) {
+			'a rate limiter' => [(new RateLimited('once'))->dontRelease(), Fenced::writes('a')],
+			'a close retryUntil()' => [Fenced::writes('a')],
+			'waitFor()' => [Fenced::writes('a')->waitFor(2)],
+			'dontRelease()' => [Fenced::writes('a')->dontRelease()],
+			'holdAtLeast()' => [Fenced::writes('a')->holdAtLeast(1)],
+			'a payload of 1.3.0' => [unserialize(str_replace('~', "\0" . Fenced::class . "\0", $payload))],
+		};
+		dispatch((new PlainJob('1'))->through($middleware));
+		// The lease ends while the job waits.
+		Queue::before(fn () => Cache::client()->lock('a', 0.3, false)->acquire());
+		$this->runJobs();
+		$this->assertSame([0, ['1']], [$this->refusals(), $this->jobsThatSaid()]);
+	}
+
+	#[TestWith(['no other middleware'])]
+	#[TestWith(['harmless middleware'])]
+	#[TestWith(['a distant retryUntil()'])]
+	public function testAJobDoesNotWaitWith($case): void
+	{
+		Queue::createPayloadUsing(fn () => $case === 'a distant retryUntil()' ? ['retryUntil' => time() + 500] : []);
+		$before = $case === 'harmless middleware' ? [new SkipIfBatchCancelled(), Fenced::writes('b')] : [];
+		dispatch((new PlainJob('1'))->through([...$before, Fenced::writes('a')]));
+		// The lease would end during a wait of 2 s.
+		Queue::before(fn () => Cache::client()->lock('a', 1.8, false)->acquire());
+		$this->runJobs();
+		$this->assertSame([1, []], [$this->refusals(), $this->jobsThatSaid()]);
+	}
+
+	public function testWorkersOfTheLastReleaseKnowEachPropertyAndWaitAsBefore(): void
+	{
+		$old = (array) (new Fenced('a'))->fenceWrites()->waitFor(2)->interruptAfter(INF);
+		$this->assertEqualsWithDelta($old, (array) unserialize(serialize(Fenced::writes('a'))), 0.001);
+	}
+
+	#[TestWith([true], 'writes()->waitFor()')]
+	#[TestWith([false], 'new Fenced()')]
+	public function testOtherSettingsStillUseTries($isWrites): void
+	{
+		$this->park((new PlainJob('1'))->through([$isWrites ? Fenced::writes('a')->waitFor(0) : new Fenced('a')]));
+		$this->travel(1)->seconds();
+		Artisan::call('queue:work', ['--once' => true]);
+		$this->assertStringContainsString('attempted too many times', DB::table('failed_jobs')->sole()->exception);
+	}
+
+	#[DataProvider('queues')]
+	public function testRetryUntilStillApplies($queue): void
+	{
+		$this->useQueue($queue);
+		Queue::createPayloadUsing(fn () => ['retryUntil' => time() + 1000]);
+		$this->park(self::job('late'));
+		$this->travel(1100)->seconds();
+		Artisan::call('queue:work', ['--once' => true]);
+		$this->assertSame([[], 1], [$this->jobsThatSaid(), DB::table('failed_jobs')->count()]);
+	}
+
+	public function testAnOverdueJobWaitsAmongOtherCallers(): void
+	{
+		$this->park(self::job('overdue'));
+		$this->travel(600)->seconds();
+		Queue::before(fn () => Cache::client()->lock('a', 0.3, false, label: false)->acquire());
+		$this->runJobs();
+		$this->assertSame(['overdue'], $this->jobsThatSaid());
+		$this->assertNothingLeft();
+	}
+
+	public function testOverdueJobsDoNotKeepWaitingForALongHolder(): void
+	{
+		array_map(fn ($id) => $this->park(self::job($id)), ['1', '2', '3']);
+		$this->travel(600)->seconds();
+		($lock = Cache::client()->lock('a', 600, label: 'Export'))->acquire();
+		$since = Cache::client()->inspect('a', details: true)['details']['since'];
+		$this->until(fn () => time() - (int) $since > 2);
+		$this->assertSame(1, $this->waitsOf(fn () => $this->runJobs()));
+		$lock->release();
+
+		// This holder does not show its age.
+		Cache::lock('a', 600)->get();
+		$this->assertSame(2, $this->waitsOf(fn () => $this->runJobs()), 'a moment, and then in line');
+		$this->assertSame(1, $this->waitsOf(fn () => $this->runJobs()));
+		$this->assertSame(6, $this->refusals());
+	}
+
+	/** Runs the job while a caller holds the lock whose release wakes nobody. */
+	private function park($job, $name = 'a'): void
+	{
+		$before = $this->refusals();
+		($lock = Cache::lock($name, 600))->get();
+		dispatch($job);
+		$this->runJobs(1, $job->queue);
+		$lock->release();
+		$this->assertSame($before + 1, $this->refusals());
+	}
+
+	/** How many waits for a lock end in vain meanwhile. */
+	private function waitsOf($work): int
+	{
+		$before = RedisLock::stats()['timed_out'];
+		$work();
+		return RedisLock::stats()['timed_out'] - $before;
+	}
+
+	/** For the locks and for the queue. */
+	private function useCluster(): Cluster
+	{
+		$cluster = new Cluster();
+		$nodes = array_map(fn ($node) => ['host' => '127.0.0.1', 'port' => $node->port], $cluster->nodes);
+		config([
+			'database.redis.clusters' => ['far' => $nodes, 'options' => ['cluster' => 'redis']],
+			'cache.stores.redislock.lock_connection' => 'far',
+			'queue.connections.redis.connection' => 'far',
+			'queue.connections.redis.queue' => "{{$this->id}}",
+		]);
+		app()->forgetInstance('redis');
+		app('cache')->forgetDriver('redislock');
+		return $cluster;
+	}
+}
