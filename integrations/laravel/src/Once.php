@@ -1,0 +1,31 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel;
+
+use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\Once\Call;
+
+/**
+ * Fenced::once() for code that needs no lock, such as a webhook. It shares its ids, and needs only the fence table:
+ * neither Redis nor the extension.
+ */
+final class Once
+{
+	/**
+	 * Runs the callback in a transaction that also records the id, unless the id is recorded already. So for one id,
+	 * the callback's writes on that connection commit together, and at most once. A running job that fences the
+	 * connection fences them too.
+	 *
+	 * Callbacks with different ids can run at the same time. Use an atomic update or a locking read.
+	 *
+	 * @param string $id names the work: 1 to 1024 bytes. All callers share their ids
+	 * @param string|null $connection null: the default one
+	 * @return bool false: the id was there, and the callback has not run
+	 * @throws \LogicException if the id is there, but the call that recorded it has left work unfinished
+	 */
+	public static function run(string $id, callable $callback, ?string $connection = null): bool
+	{
+		return Call::run(DB::connection($connection), $id, $callback);
+	}
+}

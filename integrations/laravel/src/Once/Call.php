@@ -1,0 +1,174 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Once;
+
+use Illuminate\Database\Connection;
+use PDO;
+use PDOException;
+use RedisLock\Laravel\LockStores;
+use RedisLock\Laravel\Writes\ConnectionName;
+use RedisLock\Laravel\Writes\Databases;
+use RedisLock\Laravel\Writes\FencedWrites;
+use RedisLock\Laravel\Writes\PdoSwitch;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\NotInTransactionException;
+use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Writes\OnExit;
+use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Pdo\Writes\Unfinished;
+use Throwable;
+
+/**
+ * One call of Fenced::once() or Once::run(): its transaction, and what is left of it afterwards.
+ *
+ * @internal
+ */
+final class Call
+{
+	/** The number of the caller's open transactions. */
+	private readonly int $level;
+
+	private readonly Warnings $warnings;
+
+	private readonly AfterCommit $afterCommit;
+
+	/** That of the id, if it was there. */
+	private ?Unfinished $mark = null;
+
+	private function __construct(private readonly Connection $db, private readonly IdRow $row)
+	{
+		$this->level = $db->transactionLevel();
+		$this->warnings = new Warnings(ConnectionName::of($db));
+		$this->afterCommit = new AfterCommit($db, $row);
+	}
+
+	/** It refuses to run without a fence, so that a forgotten middleware shows. */
+	public static function runFenced(Connection $db, string $id, callable $callback): bool
+	{
+		$name = ConnectionName::of($db);
+		if (Scope::claimsOn($name) === [] || Databases::isReplica($db)) {
+			throw new CannotFenceException("Fenced::once() needs a running job that fences the connection \"$name\". "
+				. 'Give it the middleware Fenced::writes(), without atMost(), and list the connection in fenceWrites() '
+				. 'unless it is the default one. A call of handle() runs no middleware: use dispatchSync(). '
+				. 'Work that needs no lock can use Once::run()');
+		}
+		return self::run($db, $id, $callback);
+	}
+
+	public static function run(Connection $db, string $id, callable $callback): bool
+	{
+		$name = ConnectionName::of($db);
+		if (Databases::isReplica($db)) {
+			throw new CannotFenceException("once() cannot write to a replica. Use the connection \"$name\"");
+		}
+		$claim = array_reverse(Scope::claimsOn($name))[0] ?? null;
+		$row = new IdRow($id, $claim?->fence, $claim === null ? self::prefix() : $claim->prefix);
+		FencedWrites::prepare();
+		$call = new self($db, $row);
+		$scope = Scope::open([], [$name]);
+		$end = static function () use ($call, $scope, $db, $id): void {
+			$scope->close();
+			PdoSwitch::offIfUnused($db);
+			$call->warnings->log($id);
+		};
+		$onExit = static function () use ($call, $end): void {
+			$call->rollBack();
+			$call->afterCommit->settle();
+			$end();
+		};
+		try {
+			$hasRun = OnExit::guard(static fn (): bool => $call->transaction($callback), $onExit);
+		} finally {
+			$end();
+		}
+		if (!$hasRun) {
+			Warnings::logSkip($id);
+		}
+		LastCall::record($claim, $id, $call->mark);
+		return $hasRun;
+	}
+
+	/** The one that a job on the default store would have, so that both share their ids. */
+	private static function prefix(): ?string
+	{
+		return Databases::isOn('fence_by_prefix') ? app(LockStores::class)->prefix() : null;
+	}
+
+	private function transaction(callable $callback): bool
+	{
+		try {
+			FencedWrites::follow($this->db);
+			return $this->db->transaction(function () use ($callback): bool {
+				try {
+					return $this->inTransaction($callback);
+				} catch (Throwable $problem) {
+					$this->emptySavepoint();
+					throw $problem;
+				}
+			});
+		} catch (Throwable $problem) {
+			$this->rollBack();
+			$this->afterCommit->settle($problem);
+			$saysSo = $problem instanceof PDOException || $problem instanceof NotInTransactionException;
+			if (!$saysSo && $this->db->transactionLevel() < $this->level) {
+				// A caller that catches its callback's exception would go on, and Laravel would skip its commit.
+				throw new NotInTransactionException('once() has lost the transaction of its caller', 0, $problem);
+			}
+			throw $problem;
+		}
+	}
+
+	private function inTransaction(callable $callback): bool
+	{
+		$session = PdoSwitch::session($this->db, $this->db->getPdo());
+		$job = RunningJobs::innermost();
+		[$hadFailed, $wasReleased] = [$job?->hasFailed(), $job?->isReleased()];
+		$waiting = AfterCommit::callbacks();
+		$watched = fn () => $this->warnings->watch($callback);
+		if (!$session->onceFor($this->row, $watched, $this->db->transactionLevel(...))) {
+			$this->mark = $session->table->markOf($this->row);
+			return false;
+		}
+		// The id stays, because the callback may have written. So do its writes: they may say why it has given up.
+		if ($job?->hasFailed() !== $hadFailed) {
+			$session->table->mark($this->row, Unfinished::Failed);
+		} elseif ($job?->isReleased() !== $wasReleased) {
+			$session->table->mark($this->row, Unfinished::Released);
+		}
+		$this->afterCommit->await(hasWork: count(AfterCommit::callbacks()) > count($waiting));
+		return true;
+	}
+
+	/** After a lock wait timeout Laravel leaves its savepoint without a rollback. */
+	private function emptySavepoint(): void
+	{
+		if ($this->level > 0 && $this->db->transactionLevel() > $this->level) {
+			rescue(function (): void {
+				$this->db->rollBack($this->level);
+				$this->db->beginTransaction();
+			}, report: false);
+		}
+	}
+
+	/** Afterwards Laravel counts no transaction of ours, and none that the server has ended with it. */
+	private function rollBack(): void
+	{
+		$db = $this->db;
+		rescue(fn () => $db->rollBack($this->level), report: false);
+		if ($db->transactionLevel() > $this->level) {
+			// The savepoint has ended with the whole transaction, as after MySQL's deadlock.
+			rescue(static fn () => $db->rollBack(0), report: false);
+		}
+		// A lost connection still believes in its transaction, so the queue's next one could never begin.
+		$pdo = $db->getRawPdo();
+		$isUncounted = $db->transactionLevel() === 0 && $pdo instanceof PDO && $pdo->inTransaction();
+		if ($isUncounted || $db->transactionLevel() > $this->level) {
+			$db->disconnect();
+		}
+		if ($db->transactionLevel() === 0) {
+			// After a failed commit, Laravel would keep the afterCommit callbacks for the next transaction.
+			rescue(static fn () => app('db.transactions')->rollback((string) $db->getName(), 0), report: false);
+		}
+	}
+}

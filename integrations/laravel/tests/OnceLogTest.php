@@ -1,0 +1,96 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use App\Jobs\ScriptedJob;
+use Closure;
+use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Log;
+use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Once;
+use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+use RedisLock\Laravel\Tests\Support\LogLines;
+use RedisLock\Pdo\Unfenced;
+use RuntimeException;
+
+/** What once() logs, under a lock and without one. */
+final class OnceLogTest extends DatabaseTestCase
+{
+	private function runOnce(bool $isFenced, string $id, Closure $work): bool
+	{
+		return $isFenced
+			? $this->runSynchronously(static fn () => Fenced::once($id, $work), [Fenced::writes('a')])
+			: Once::run($id, $work);
+	}
+
+	private static function job(): ScriptedJob
+	{
+		return new ScriptedJob(static fn () => null, []);
+	}
+
+	#[TestWith([true])]
+	#[TestWith([false])]
+	public function testASkipAndAnEarlyPush(bool $isFenced): void
+	{
+		$this->useDatabase('pgsql');
+		config([
+			'queue.connections.late' => ['after_commit' => true] + config('queue.connections.redis'),
+			'queue.connections.apart' => ['connection' => 'second'] + config('queue.connections.database'),
+		]);
+		$log = new LogLines();
+		$this->runOnce($isFenced, 'safe', static function (): void {
+			dispatch(self::job())->onConnection('database');
+			dispatch(self::job())->onConnection('sync');
+			dispatch(self::job())->onConnection('late');
+			dispatch(self::job())->onConnection('redis')->afterCommit();
+			Unfenced::run(static fn () => dispatch(self::job())->onConnection('redis') && true);
+		});
+		dispatch(self::job())->onConnection('redis');
+		$this->assertSame([], $log->take());
+		foreach (['redis', 'apart'] as $queue) {
+			$push = static fn () => dispatch(self::job())->onConnection($queue) && true;
+			$this->runOnce($isFenced, $queue, static fn () => [$push(), $push()]);
+			$this->assertCount(1, $lines = $log->take());
+			$this->assertStringMatchesFormat("warning $queue: %sScriptedJob was queued%safter_commit%s", $lines[0]);
+		}
+		$this->assertFalse($this->runOnce($isFenced, 'safe', $this->fail(...)));
+		$this->assertSame(['info safe: once() has skipped an id that was there'], $log->take());
+	}
+
+	#[TestWith([true, 'pgsql'])]
+	#[TestWith([false, 'mysql'])]
+	public function testAWriteOnAnotherConnection(bool $isFenced, string $kind): void
+	{
+		$this->useDatabase($kind);
+		config(['cache.stores.database.connection' => 'second']);
+		$log = new LogLines();
+		$write = static fn () => DB::connection('second')->table('counters')->where('id', 2)->increment('n');
+		$this->runOnce($isFenced, 'safe', static function () use ($write): void {
+			DB::connection('main::write')->table('counters')->first();
+			DB::connection('second')->table('counters')->first();
+			Cache::store('database')->forget('key');
+			Unfenced::run($write);
+			Once::run('its own', $write, 'second');
+			DB::afterCommit($write);
+		});
+		$write();
+		$this->assertSame([], $log->take());
+		$fails = static fn () => [$write(), $write(), throw new RuntimeException()];
+		$this->assertThrows(fn () => $this->runOnce($isFenced, 'id', $fails), RuntimeException::class);
+		$this->assertCount(1, $lines = $log->take());
+		$this->assertStringMatchesFormat('warning id: %s connection "second"%sPass that connection%s', $lines[0]);
+	}
+
+	public function testALogThatFailsChangesNothing(): void
+	{
+		$this->useDatabase('sqlite');
+		$log = new LogLines();
+		Log::listen(static fn () => throw new RuntimeException());
+		$push = static fn () => dispatch(self::job())->onConnection('redis') && true;
+		$this->assertSame([true, false], [Once::run('id', $push), Once::run('id', $push)]);
+		$this->assertCount(2, $log->take());
+	}
+}
