@@ -1,0 +1,43 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Transactions\Frontends;
+
+use Closure;
+
+/** One way to use a database and redislock, through public calls alone. It keeps its connection, as a worker does. */
+interface Frontend
+{
+	/** Runs the body as a job: under the lock with its writes fenced, or without any lock. */
+	public function job(Closure $body, bool $isLocked): void;
+
+	/** @return int the number of changed rows */
+	public function write(string $sql, bool $isPrepared = true): int;
+
+	/** Sends a statement that changes the session. */
+	public function set(string $sql): void;
+
+	/** @return list<mixed> the first row */
+	public function read(string $sql): array;
+
+	public function transaction(Closure $body): void;
+
+	/** Laravel's method of that name. Elsewhere it is transaction(). */
+	public function fencedTransaction(Closure $body): void;
+
+	public function begin(): void;
+
+	public function commit(): void;
+
+	public function rollBack(): void;
+
+	public function once(string $id, Closure $callback): bool;
+
+	public function reconnect(): void;
+
+	/** @return array<string, mixed> what the client believes of its connection. It sends nothing */
+	public function state(): array;
+
+	/** Forgets the connection, as a new worker would. */
+	public function reset(): void;
+}

@@ -1,0 +1,132 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Transactions\Frontends;
+
+use Closure;
+use Illuminate\Contracts\Console\Kernel;
+use Illuminate\Database\Connectors\ConnectorInterface;
+use Illuminate\Foundation\Application;
+use Illuminate\Support\Facades\DB;
+use PDO;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\RedisLockServiceProvider;
+use RedisLock\Tests\Transactions\Databases\Database;
+
+/** Jobs with Fenced::writes() on the sync queue. The lock is that of an application's tests, so there is no Redis. */
+final class Laravel implements Frontend, ConnectorInterface
+{
+	private ?LaravelJob $job = null;
+
+	public function __construct(private readonly Database $database, string $folder)
+	{
+		@mkdir("$folder/bootstrap/cache", recursive: true);
+		$_SERVER['APP_ENV'] = 'testing';
+		$app = Application::configure($folder)->withProviders([RedisLockServiceProvider::class])->withExceptions()->create();
+		$app->make(Kernel::class)->bootstrap();
+		restore_error_handler();
+		restore_exception_handler();
+		$driver = $database->name === 'mariadb' ? 'mariadb' : $database->driver;
+		$app->instance("db.connector.$driver", $this);
+		config([
+			'logging.default' => 'null',
+			'cache.default' => 'array',
+			'queue.default' => 'sync',
+			'queue.failed.driver' => 'null',
+			'database.default' => 'main',
+			'database.connections.main' => ['driver' => $driver, 'database' => 'redislock'],
+		]);
+	}
+
+	public function connect(array $config): PDO
+	{
+		return $this->database->connect();
+	}
+
+	public function job(Closure $body, bool $isLocked): void
+	{
+		if (!$isLocked) {
+			$body();
+			return;
+		}
+		LaravelJob::$body = function (LaravelJob $job) use ($body): void {
+			$this->job = $job;
+			$body();
+		};
+		try {
+			dispatch_sync(new LaravelJob());
+		} finally {
+			$this->job = null;
+		}
+	}
+
+	public function write(string $sql, bool $isPrepared = true): int
+	{
+		return $isPrepared ? DB::affectingStatement($sql) : (int) DB::unprepared($sql);
+	}
+
+	public function set(string $sql): void
+	{
+		DB::unprepared($sql);
+	}
+
+	public function read(string $sql): array
+	{
+		return array_values((array) DB::selectOne($sql));
+	}
+
+	public function transaction(Closure $body): void
+	{
+		DB::transaction($body);
+	}
+
+	public function fencedTransaction(Closure $body): void
+	{
+		if ($this->job === null) {
+			DB::transaction($body);
+		} else {
+			$this->job->fencedTransaction($body);
+		}
+	}
+
+	public function begin(): void
+	{
+		DB::beginTransaction();
+	}
+
+	public function commit(): void
+	{
+		DB::commit();
+	}
+
+	public function rollBack(): void
+	{
+		DB::rollBack();
+	}
+
+	public function once(string $id, Closure $callback): bool
+	{
+		return Fenced::once($id, $callback);
+	}
+
+	public function reconnect(): void
+	{
+		DB::reconnect();
+	}
+
+	public function state(): array
+	{
+		return [
+			'level' => DB::transactionLevel(),
+			'inTransaction' => DB::getPdo()->inTransaction(),
+			'class' => DB::getPdo()::class,
+			'pending' => app('db.transactions')->getPendingTransactions()->count(),
+		];
+	}
+
+	public function reset(): void
+	{
+		DB::purge();
+		app()->forgetInstance('db.transactions');
+	}
+}

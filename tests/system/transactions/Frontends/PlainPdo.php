@@ -1,0 +1,152 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Transactions\Frontends;
+
+use Closure;
+use PDO;
+use PDOException;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Tests\Transactions\Databases\Database;
+use Throwable;
+
+/** FenceGuard, used as docs/fence-guard.md says: a transaction checks before its first read or write. */
+final class PlainPdo implements Frontend
+{
+	private ?PDO $pdo = null;
+
+	private FenceGuard $guard;
+
+	/** null: no job holds the lock. */
+	private ?int $fence = null;
+
+	private int $level = 0;
+
+	public function __construct(private readonly Database $database)
+	{
+		$this->reset();
+	}
+
+	public function job(Closure $body, bool $isLocked): void
+	{
+		$this->fence = $isLocked ? (int) (microtime(true) * 1e6) : null;
+		try {
+			if ($isLocked && $this->level === 0) {
+				$this->guard->claim(Database::LOCK, $this->fence);
+			} else {
+				$this->check();
+			}
+			$body();
+		} finally {
+			$this->fence = null;
+		}
+	}
+
+	public function write(string $sql, bool $isPrepared = true): int
+	{
+		if ($this->level > 0) {
+			return $isPrepared ? $this->pdo()->query($sql)->rowCount() : $this->pdo()->exec($sql);
+		}
+		$this->transaction(function () use ($sql, $isPrepared, &$rows): void {
+			$rows = $this->write($sql, $isPrepared);
+		});
+		return $rows;
+	}
+
+	public function set(string $sql): void
+	{
+		$this->pdo()->exec($sql);
+	}
+
+	public function read(string $sql): array
+	{
+		return $this->pdo()->query($sql)->fetchAll(PDO::FETCH_NUM)[0];
+	}
+
+	public function transaction(Closure $body): void
+	{
+		$level = $this->level;
+		try {
+			$this->begin();
+			$body();
+			$this->commit();
+		} catch (Throwable $problem) {
+			$this->level = $level + 1;
+			try {
+				$this->rollBack();
+			} catch (PDOException) {
+				// The server has ended the transaction.
+			}
+			throw $problem;
+		}
+	}
+
+	public function fencedTransaction(Closure $body): void
+	{
+		$this->transaction($body);
+	}
+
+	public function begin(): void
+	{
+		$this->set($this->level === 0 ? 'BEGIN' : "SAVEPOINT level$this->level");
+		if ($this->level === 0) {
+			try {
+				$this->check();
+			} catch (Throwable $problem) {
+				$this->set('ROLLBACK');
+				throw $problem;
+			}
+		}
+		$this->level++;
+	}
+
+	public function commit(): void
+	{
+		$this->set(--$this->level === 0 ? 'COMMIT' : "RELEASE SAVEPOINT level$this->level");
+	}
+
+	public function rollBack(): void
+	{
+		$this->set(--$this->level === 0 ? 'ROLLBACK' : "ROLLBACK TO level$this->level");
+	}
+
+	public function once(string $id, Closure $callback): bool
+	{
+		$level = $this->level++;
+		try {
+			return $this->guard->once(Database::LOCK, $this->fence, $id, $callback);
+		} finally {
+			$this->level = $level;
+		}
+	}
+
+	public function reconnect(): void
+	{
+		if ($this->level === 0) {
+			$this->pdo = null;
+		}
+	}
+
+	public function state(): array
+	{
+		return ['level' => $this->level, 'inTransaction' => $this->pdo()->inTransaction()];
+	}
+
+	public function reset(): void
+	{
+		[$this->pdo, $this->level] = [null, 0];
+		$this->guard = new FenceGuard($this->pdo(...));
+	}
+
+	private function pdo(): PDO
+	{
+		return $this->pdo ??= $this->database->connect();
+	}
+
+	private function check(): void
+	{
+		if ($this->fence !== null) {
+			$this->guard->check(Database::LOCK, $this->fence);
+		}
+	}
+}

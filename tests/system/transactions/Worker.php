@@ -1,0 +1,122 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Transactions;
+
+use RedisLock\Tests\Transactions\Databases\Database;
+use RedisLock\Tests\Transactions\Frontends\Frontend;
+use Throwable;
+
+/** Runs one program after the other on the same connection, and looks at the database after each. */
+final class Worker
+{
+	private readonly array $newConnection;
+
+	public function __construct(
+		public readonly Frontend $frontend,
+		public readonly Database $database,
+		public readonly Trace $trace,
+	) {
+		$this->newConnection = $this->connection();
+	}
+
+	/** @param list<Step> $program */
+	public function control(array $program): Outcome
+	{
+		$this->database->clear();
+		return $this->run('without a lock', $program, usesRedisLock: false);
+	}
+
+	/** @param list<Step> $program */
+	public function fenced(array $program): Outcome
+	{
+		$this->database->clear();
+		return $this->run('fenced', $program);
+	}
+
+	/**
+	 * @param list<Step> $program
+	 * @param int $moment from this call on PDO on, the successor tries to claim before each
+	 */
+	public function overtaken(array $program, int $moment, bool $thenCleanUp): Outcome
+	{
+		$this->database->clear();
+		return $this->run('overtaken', $program, moment: $moment, thenCleanUp: $thenCleanUp);
+	}
+
+	/** @param list<Step> $program the one that has just run, and whose rows and ids stay */
+	public function retry(array $program): Outcome
+	{
+		return $this->run('retried', $program, attempt: 'r');
+	}
+
+	/** @param list<Step> $program */
+	private function run(
+		string $title,
+		array $program,
+		bool $usesRedisLock = true,
+		string $attempt = 'w',
+		int $moment = PHP_INT_MAX,
+		bool $thenCleanUp = false,
+	): Outcome {
+		$this->trace->add("== $title");
+		$outcome = new Outcome(new Execution($this->frontend, $this->database, $this->trace, $usesRedisLock, $attempt));
+		WatchedPdo::$watcher = function (string $sql) use ($outcome, $moment, $thenCleanUp): void {
+			$this->database->awaitClosed();
+			$isDue = $outcome->execution->hasBegun && $outcome->moments++ >= $moment;
+			if ($isDue && $outcome->atClaim === null && $this->database->overtake($thenCleanUp)) {
+				$outcome->atClaim = $this->database->committed();
+				$this->trace->add('-- the successor has claimed' . ($thenCleanUp ? ', and a clean-up has followed' : ''));
+			}
+			$this->trace->add("  $sql");
+		};
+		$outcome->execution->run($program);
+		WatchedPdo::$watcher = null;
+		$this->nextJob($outcome);
+		$this->trace->add("-- $outcome" . ($outcome->leftover === null ? '' : "; next job: $outcome->leftover"));
+		return $outcome;
+	}
+
+	/** A job without a lock, which writes in a transaction. That would also commit what the last job has left open. */
+	private function nextJob(Outcome $outcome): void
+	{
+		$mark = 'next' . bin2hex(random_bytes(4));
+		try {
+			$this->noticeKill($outcome);
+			$found = $this->connection();
+			$this->frontend->transaction(fn () => $this->frontend->write("INSERT INTO marks VALUES ('$mark')", false));
+			$outcome->leftover = $found === $this->newConnection ? null : json_encode($found);
+		} catch (Throwable $problem) {
+			$outcome->leftover = $problem->getMessage();
+		}
+		unset($problem);
+		[$marks, $outcome->ids] = $this->database->committed();
+		$outcome->marks = array_values(preg_grep('/^next/', $marks, PREG_GREP_INVERT));
+		if (!in_array($mark, $marks, true)) {
+			$outcome->leftover ??= 'its write was not committed';
+		}
+		if ($outcome->leftover !== null) {
+			$this->database->kill();
+			$this->frontend->reset();
+			$this->connection();
+		}
+		$this->database->awaitClosed();
+	}
+
+	/** A connection that was killed after the job's last statement fails once, in any worker. */
+	private function noticeKill(Outcome $outcome): void
+	{
+		try {
+			if (isset($outcome->execution->events['kill'])) {
+				$this->frontend->read('SELECT 1');
+			}
+		} catch (Throwable) {
+			$this->frontend->reconnect();
+		}
+	}
+
+	private function connection(): array
+	{
+		return [$this->frontend->state(), $this->frontend->read($this->database->settings())];
+	}
+}
