@@ -19,6 +19,7 @@ const PARTS = [
 	'holders' => '1.1.0',
 	'quorum_copy' => '1.2.0',
 	'fence_by_prefix' => '1.2.0',
+	'once' => '1.3.0',
 ];
 
 function check_stored(string $part, Version $writer, Version $reader): void

@@ -1,0 +1,83 @@
+<?php
+/* The ids of once(). Since 1.4.0 an id can lack a fence or have a mark, and a worker of 1.3.0 skips those too. */
+declare(strict_types=1);
+
+use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Foundation\Queue\Queueable;
+use Illuminate\Support\Facades\Artisan;
+use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Once;
+use RedisLock\Pdo\Schema;
+
+require __DIR__ . '/../applications.inc';
+
+final class Booking implements ShouldQueue
+{
+	use Queueable;
+
+	public function __construct(private string $id, private bool $releases = false)
+	{
+	}
+
+	public function middleware(): array
+	{
+		return [Fenced::writes('bookings')];
+	}
+
+	public function handle(): void
+	{
+		Fenced::once($this->id, function (): void {
+			book();
+			if ($this->releases) {
+				$this->release();
+			}
+		});
+	}
+}
+
+function start(string $socket, string $database): void
+{
+	laravel_application($socket)['config']->set([
+		'database.default' => 'sqlite',
+		'database.connections.sqlite' => ['driver' => 'sqlite', 'database' => $database],
+	]);
+}
+
+function book(): void
+{
+	DB::table('bookings')->increment('n');
+}
+
+function withoutLock(string $id): void
+{
+	if (class_exists(Once::class)) {
+		Once::run($id, book(...));
+	} else {
+		dispatch_sync(new Booking($id));
+	}
+}
+
+function write(string $socket): array
+{
+	start($socket, $database = tempnam(getenv('TEST_WORK'), 'ids'));
+	Schema::create(DB::getPdo());
+	DB::unprepared('CREATE TABLE bookings (n int); INSERT INTO bookings VALUES (0)');
+	dispatch_sync(new Booking('fenced'));
+	dispatch_sync(new Booking('released', releases: true));
+	withoutLock('without a lock');
+	$marks = DB::table('redislock_fences')->where('checks', '<', 0)->count();
+	same(class_exists(Once::class) ? 1 : 0, $marks, 'the id of the released job is marked');
+	return [$database];
+}
+
+function read(string $socket, array $written): void
+{
+	start($socket, $written[0]);
+	same(0, Artisan::call('redislock:clean-up'), 'the clean-up accepts the rows');
+	foreach (['fenced', 'released', 'without a lock', 'new'] as $id) {
+		dispatch_sync(new Booking($id));
+		withoutLock($id);
+	}
+	same(4, DB::table('bookings')->value('n'), 'only the new id runs');
+}
