@@ -1,0 +1,46 @@
+<?php
+declare(strict_types=1);
+
+// The Laravel code of docs/once.md. The group "docs" compares the page with this file, and OnceRecipesTest runs it.
+
+namespace RedisLock\Laravel\Tests\Recipes;
+
+use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Database\Eloquent\Model;
+use Illuminate\Foundation\Queue\Queueable;
+use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\Once;
+
+final class Payment extends Model
+{
+	public $timestamps = false;
+
+	protected $guarded = [];
+}
+
+final class SendReceipt implements ShouldQueue
+{
+	use Queueable;
+
+	public function __construct(public int $payment)
+	{
+	}
+}
+
+function receive(object $event): int
+{
+	Once::run("payment:$event->id", function () use ($event) {
+		$payment = Payment::create(['event' => $event->id, 'cents' => $event->cents]);
+		SendReceipt::dispatch($payment->id)->onConnection('database')->beforeCommit();
+	});
+	return book($event);
+}
+
+function book(object $event): int
+{
+	Once::run("booking:$event->id", function () use ($event) {
+		$payment = Payment::where('event', $event->id)->sole();
+		DB::table('accounts')->where('id', $event->account)->increment('cents', $payment->cents);
+	});
+	return DB::table('accounts')->where('id', $event->account)->value('cents');
+}
