@@ -3,7 +3,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Messenger;
 
-use Closure;
 use Fiber;
 use RedisLock\Symfony\Writes\OnceCall;
 use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
@@ -17,7 +16,6 @@ use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
 use Symfony\Component\Messenger\Stamp\FlushBatchHandlersStamp;
 use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
-use Throwable;
 
 /**
  * Decorates dispatch_after_current_bus, whose messages are Symfony's after-commit work. A failure drops them, and the
@@ -27,7 +25,7 @@ use Throwable;
  */
 final class OnceMiddleware implements MiddlewareInterface
 {
-	/** @var array<int, array{skipped: ?Throwable, marks: list<Closure>}> of the innermost message in each fiber */
+	/** @var array<int, Attempt> of the innermost message in each fiber */
 	private array $attempts = [];
 
 	public function __construct(private readonly MiddlewareInterface $inner)
@@ -40,44 +38,27 @@ final class OnceMiddleware implements MiddlewareInterface
 			$stack = self::countUntilPassed($call, $stack);
 		}
 		$fiber = $this->fiber();
-		$outer = $this->attempts[$fiber] ?? null;
-		$this->attempts[$fiber] = ['skipped' => null, 'marks' => []];
+		$attempt = $this->attempts[$fiber] = new Attempt($this->current());
 		try {
 			$handled = $this->inner->handle($envelope, $stack);
-		} catch (Throwable $problem) {
-			foreach ($this->attempts[$fiber]['marks'] as $mark) {
-				$mark();
-			}
-			throw $problem;
 		} finally {
-			['skipped' => $skipped, 'marks' => $marks] = $this->attempts[$fiber];
-			unset($this->attempts[$fiber]);
-			if ($outer !== null) {
-				// The deferred messages wait for the outermost one.
-				$this->attempts[$fiber] = ['marks' => [...$outer['marks'], ...$marks]] + $outer;
+			$this->attempts = array_filter([$fiber => $attempt->parent] + $this->attempts);
+			foreach ($attempt->marks as $mark) {
+				$mark();
 			}
 		}
 		// In a batch, the id may be another message's.
 		$batch = $handled->last(NoAutoAckStamp::class) ?? $handled->last(FlushBatchHandlersStamp::class);
-		if ($skipped !== null && $batch === null) {
-			throw new UnrecoverableMessageHandlingException($skipped->getMessage(), 0, $skipped);
+		$unfinished = $attempt->unfinished;
+		if ($unfinished !== null && $batch === null) {
+			throw new UnrecoverableMessageHandlingException($unfinished->getMessage(), 0, $unfinished);
 		}
 		return $handled;
 	}
 
-	/**
-	 * @param Throwable|null $skipped if it has skipped a marked id. A handler that works in pages does that on its
-	 *        way, so only its last call counts
-	 * @param Closure|null $mark marks the id, and is called if the message fails
-	 * @return bool whether a message is being handled
-	 */
-	public function afterOnce(?Throwable $skipped, ?Closure $mark): bool
+	public function current(): ?Attempt
 	{
-		$marks = $this->attempts[$this->fiber()]['marks'] ?? null;
-		if ($marks !== null) {
-			$this->attempts[$this->fiber()] = ['skipped' => $skipped, 'marks' => $mark ? [...$marks, $mark] : $marks];
-		}
-		return $marks !== null;
+		return $this->attempts[$this->fiber()] ?? null;
 	}
 
 	public function onSend(SendMessageToTransportsEvent $event): void

@@ -52,6 +52,8 @@ final class Once
 		$claim = $given ?? array_reverse(Scope::claimsOn($name))[0] ?? null;
 		$row = new IdRow($id, $claim?->fence, $prefix);
 		$db = $this->databases->primary($name);
+		// Before the level is read: without auto-commit, connecting begins a transaction.
+		Databases::pdo($db, $name);
 		$call = new OnceCall($id, $name, array_filter([$claim]), $this->databases, $this->logger);
 		$level = $db->getTransactionNestingLevel();
 		try {
@@ -106,11 +108,21 @@ final class Once
 		if (!$hasRun) {
 			$call->logSkip($unfinished);
 		}
-		$isInMessage = $this->bus?->afterOnce($unfinished, $call->deferred > 0 ? fn () => $this->mark($call, $row) : null);
-		if ($unfinished !== null && !$isInMessage && Scope::claimsOn($call->connection) === []) {
+		$this->reportToMessage($call, $row, $unfinished);
+		return $hasRun;
+	}
+
+	private function reportToMessage(OnceCall $call, IdRow $row, ?Throwable $unfinished): void
+	{
+		$attempt = $this->bus?->current();
+		if ($attempt !== null) {
+			$attempt->unfinished = $unfinished;
+			if ($call->deferred > 0) {
+				$attempt->root()->marks[] = fn () => $this->mark($call, $row);
+			}
+		} elseif ($unfinished !== null && Scope::claimsOn($call->connection) === []) {
 			throw $unfinished;
 		}
-		return $hasRun;
 	}
 
 	private function mark(OnceCall $call, IdRow $row): void

@@ -75,7 +75,8 @@ final class OnceFailureTest extends WebhookTestCase
 				$problems[] = $event->getThrowable()->getPrevious()::class;
 			},
 		);
-		$fates = $this->consume(fn () => [$this->entities->find(Wallet::class, 2), $this->lock()->once('id', $callback)]);
+		$fates = $this->consume(fn () =>
+			[$this->entities->find(Wallet::class, 2), $this->lock()->once('id', $callback)]);
 		$this->assertSame(0, proc_close($rival));
 		$this->assertSame([[DeadlockException::class], 'handled'], [$problems, $fates[1]]);
 		$this->assertSame([[1000], 750, false], [$this->receipts(), $this->cents(), $this->db->isTransactionActive()]);

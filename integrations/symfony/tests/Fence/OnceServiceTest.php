@@ -9,10 +9,11 @@ use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\FenceGuard;
-use RedisLock\Symfony\Once;
+use RedisLock\Symfony\Tests\Fence\Webhook\RefundWebhook;
 use RedisLock\Symfony\Tests\Fence\Webhook\WebhookTestCase;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Console\Tester\CommandTester;
+use Symfony\Component\HttpFoundation\Request;
 
 #[Group('fence')]
 final class OnceServiceTest extends WebhookTestCase
@@ -33,9 +34,12 @@ final class OnceServiceTest extends WebhookTestCase
 	public function testAControllerNeedsNoSetting(string $driver): void
 	{
 		$this->start('web', $driver);
-		$request = fn () => $this->app->request(fn (Once $once) => $once->run('event:1', $this->charge(...)));
-		$this->assertSame([true, false, 750], [$request(), $request(), $this->cents()]);
-		$this->assertSame(['info event:1: once() has skipped an id that was there'], $this->takeLog());
+		$request = fn () => $this->app->handle(new Request(
+			attributes: ['_controller' => RefundWebhook::class],
+			content: '{"id": 1, "wallet": 1, "cents": 250}',
+		), catch: false)->getStatusCode();
+		$this->assertSame([204, 204, 1250], [$request(), $request(), $this->cents()]);
+		$this->assertSame(['info refund:1: once() has skipped an id that was there'], $this->takeLog());
 	}
 
 	public function testAnApplicationThatDoesNotUseItGetsNeitherTableNorMiddleware(): void
@@ -163,8 +167,6 @@ final class OnceServiceTest extends WebhookTestCase
 	#[TestWith(['mysql'])]
 	public function testAWrongClockLosesNoIdAndRefusesNoMessage(string $driver): void
 	{
-		$this->start('web', $driver);
-		$this->app->shutdown();
 		$this->start('bus', $driver);
 		require_once dirname(__DIR__, 4) . '/tests/php/faults/clock.inc';
 		$clock = new \WallClock();
@@ -180,12 +182,27 @@ final class OnceServiceTest extends WebhookTestCase
 		$this->assertEqualsWithDelta([time() * 1e6, time() * 1e6], $times, 3600e6);
 		$cleanUp->execute([]);
 		$this->assertSame("default: 0 deleted\n", $cleanUp->getDisplay());
-		$handler = fn () => array_map(fn ($id) => $this->lock()->once($id, $this->charge(...)), ['ahead', 'behind', 'new']);
+		$handler = fn () =>
+			array_map(fn ($id) => $this->lock()->once($id, $this->charge(...)), ['ahead', 'behind', 'new']);
 		$this->assertSame([['handled'], 250], [$this->consume($handler), $this->cents()]);
 
 		$this->other->exec('UPDATE redislock_fences SET fence = fence - 6000000000000 WHERE fence = ' . min($times));
 		$cleanUp->execute([]);
 		$this->assertTrue($this->service()->run('ahead', $this->charge(...)), 'The clean-up deletes old ids');
+	}
+
+	/** There the id has the writer's time, and one from a clock that is behind is deleted early. */
+	public function testOnSqliteAClockThatIsAheadRefusesNoMessage(): void
+	{
+		$this->start('bus');
+		require_once dirname(__DIR__, 4) . '/tests/php/faults/clock.inc';
+		$clock = new \WallClock(365 * 86400);
+		[$input, $output] = $clock->inPhp(fn () => $this->caller('ahead'));
+		fclose($input);
+		$this->assertStringEndsWith("written\nran\n", stream_get_contents($output));
+		(new CommandTester((new Application($this->app))->find('redislock:clean-up')))->execute([]);
+		$handler = fn () => array_map(fn ($id) => $this->lock()->once($id, $this->charge(...)), ['ahead', 'new']);
+		$this->assertSame([['handled'], 500], [$this->consume($handler), $this->cents()]);
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]
@@ -203,9 +220,12 @@ final class OnceServiceTest extends WebhookTestCase
 	/** @return array{resource, resource} STDIN and STDOUT of a process that has neither Redis nor the extension */
 	private function caller(string $id): array
 	{
-		$command = preg_replace('~^extension=.*/redislock\.so$~', 'precision=14', Shop::command('../Webhook/caller.php', $id));
+		$command = Shop::command('../Webhook/caller.php', $id);
+		// The option -d stays, and needs some setting.
+		$command = preg_replace('~^extension=.*/redislock\.so$~', 'precision=14', $command);
 		$environment = ['REDISLOCK_DSN' => ''] + getenv();
-		$this->processes[] = proc_open($command, [['pipe', 'r'], ['pipe', 'w'], ['redirect', 1]], $pipes, null, $environment);
+		$streams = [['pipe', 'r'], ['pipe', 'w'], ['redirect', 1]];
+		$this->processes[] = proc_open($command, $streams, $pipes, null, $environment);
 		return $pipes;
 	}
 }

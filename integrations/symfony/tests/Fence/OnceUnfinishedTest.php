@@ -45,7 +45,8 @@ final class OnceUnfinishedTest extends WebhookTestCase
 		]);
 		$write();
 		$this->assertSame([], $this->takeLog());
-		$this->failureOf(fn () => $this->service()->run('id', fn () => [$write(), $write(), throw new DomainException()]));
+		$this->failureOf(fn () =>
+			$this->service()->run('id', fn () => [$write(), $write(), throw new DomainException()]));
 		$this->assertStringMatchesFormat(
 			'warning id: The callback of once() has written on the connection "other", %s Unfenced::run()%s',
 			implode("\n", $this->takeLog()),

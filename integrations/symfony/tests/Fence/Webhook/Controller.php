@@ -8,7 +8,7 @@ use RedisLock\Symfony\Once;
 use Symfony\Component\HttpFoundation\Response;
 use Symfony\Component\HttpKernel\Attribute\AsController;
 
-/** The application's only mention of Once is this argument. */
+/** Runs a test's closure. Only controllers' arguments tell that the application uses Once. */
 #[AsController]
 final class Controller
 {

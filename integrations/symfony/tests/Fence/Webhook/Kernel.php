@@ -63,7 +63,7 @@ final class Kernel extends BaseKernel
 			'scheduler' => false,
 			'cache' => ['pools' => ['doctrine_pool' => ['adapter' => 'cache.adapter.filesystem']]],
 			'messenger' => !$hasBus ? false : [
-				'buses' => ['bus' => ['middleware' => $this->environment === 'bus' ? [] : ['doctrine_transaction']]],
+				'buses' => ['bus' => $this->environment === 'bus' ? [] : ['middleware' => ['doctrine_transaction']]],
 				'failure_transport' => 'failed',
 				'transports' => [
 					'async' => [
@@ -102,6 +102,7 @@ final class Kernel extends BaseKernel
 		$services->set('logger', Log::class);
 		if ($this->environment !== 'unused') {
 			$services->set(Controller::class);
+			$services->set(RefundWebhook::class);
 		}
 		if ($hasBus) {
 			$services->set(Handlers::class);

@@ -100,7 +100,8 @@ abstract class WebhookTestCase extends FenceTestCase
 	protected function send(string $transport, ?Closure $handler = null, object ...$stamps): void
 	{
 		$message = new Work($handler ?? static fn () => null);
-		$this->app->service('messenger.default_bus')->dispatch($message, [new TransportNamesStamp($transport), ...$stamps]);
+		$stamps[] = new TransportNamesStamp($transport);
+		$this->app->service('messenger.default_bus')->dispatch($message, $stamps);
 	}
 
 	/** @return list<string> the fate of each attempt, in a worker with --no-reset */
@@ -116,7 +117,8 @@ abstract class WebhookTestCase extends FenceTestCase
 			WorkerMessageFailedEvent::class => static function (WorkerMessageFailedEvent $event) use (&$fates): void {
 				$fates[] = Shop::cause($event->getThrowable());
 			},
-			WorkerRunningEvent::class => static fn ($event) => $event->isWorkerIdle() ? $event->getWorker()->stop() : null,
+			WorkerRunningEvent::class => static fn ($event) =>
+				$event->isWorkerIdle() ? $event->getWorker()->stop() : null,
 		];
 		array_map($events->addListener(...), array_keys($listeners), $listeners);
 		$transports = ['async' => $this->app->service('messenger.transport.async')];
