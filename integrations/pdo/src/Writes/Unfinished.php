@@ -20,8 +20,8 @@ enum Unfinished: int
 	{
 		$rollBack = 'That commits the id too. Call it outside of once(), or throw an exception to roll back';
 		return new UnfinishedException(sprintf(
-			'once() has skipped the id %s, but its work may be unfinished: %s. Check what is missing, and do it under a '
-				. 'new id',
+			'once() has skipped the id %s, but its work may be unfinished: %s. '
+				. 'Check what is missing, and do it under a new id',
 			json_encode($id, JSON_INVALID_UTF8_SUBSTITUTE | JSON_UNESCAPED_SLASHES | JSON_UNESCAPED_UNICODE),
 			match ($this) {
 				self::Released => "an earlier attempt called release() in the callback. $rollBack",
