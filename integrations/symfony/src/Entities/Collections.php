@@ -107,7 +107,7 @@ final class Collections
 			}
 		}
 		if ($new !== [] || $suspects !== []) {
-			self::merge($items, $fresh, $new, $suspects, self::byObject($known));
+			$this->merge($items, $fresh, $new, $suspects, self::byObject($known));
 		}
 	}
 
@@ -159,19 +159,15 @@ final class Collections
 	 * @param array<int, object> $gone
 	 * @param array<int, object> $known the members that Doctrine has last read or written
 	 */
-	private static function merge(
-		PersistentCollection $items,
-		array $fresh,
-		array $new,
-		array $gone,
-		array $known,
-	): void {
+	private function merge(PersistentCollection $items, array $fresh, array $new, array $gone, array $known): void
+	{
 		// The inner collection schedules no write and no removal of an orphan.
 		$inner = $items->unwrap();
 		$before = $inner->toArray();
 		// Before the removals, so that no new member gets the key of an old one.
 		foreach (array_diff_key($new, self::byObject($before)) as $member) {
 			$inner->add($member);
+			AddedMembers::note($this->manager, $items, $member);
 		}
 		$members = array_filter($inner->toArray(), static fn (object $one): bool => !isset($gone[spl_object_id($one)]));
 		$mapping = (array) $items->getMapping();

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Entities;
 
 use BackedEnum;
+use DateTime;
 use Doctrine\DBAL\Platforms\AbstractPlatform;
 use Doctrine\DBAL\Types;
 use Doctrine\DBAL\Types\Type;
@@ -93,6 +94,13 @@ final class Column
 		return $this->isSameValue($written, $read, $read !== $stored) || self::isCopy($loaded, $value);
 	}
 
+	/** A typed property converts what Doctrine has loaded: a BIGINT to a string, or a DECIMAL to a float. */
+	public function isUnchanged(mixed $current, mixed $loaded): bool
+	{
+		$isConverted = is_scalar($current) && is_scalar($loaded) && gettype($current) !== gettype($loaded);
+		return $isConverted ? $current == $loaded : $this->withoutEnums($current) === $this->withoutEnums($loaded);
+	}
+
 	/** The same for each spelling of an id that we know. */
 	public function key(mixed $stored): string
 	{
@@ -110,7 +118,8 @@ final class Column
 
 	public function toDatabase(mixed $value): mixed
 	{
-		$plain = isset($this->mapping['enumType']) ? $this->withoutEnums($value) : $value;
+		// A type that stores UTC may convert the date in place.
+		$plain = $value instanceof DateTime ? clone $value : $this->withoutEnums($value);
 		return $this->type->convertToDatabaseValue($plain, $this->platform);
 	}
 

@@ -88,9 +88,10 @@ final class Table
 
 	/**
 	 * @param array<array<string, mixed>> $ids
+	 * @param bool $lock looks past MySQL's snapshot
 	 * @return list<list<mixed>> as the driver returns them
 	 */
-	public function read(array $ids): array
+	public function read(array $ids, bool $lock = false): array
 	{
 		$platform = $this->connection->getDatabasePlatform();
 		$list = implode(', ', array_map(
@@ -117,6 +118,7 @@ final class Table
 			$where = $isComposite
 				? implode(' OR ', $terms)
 				: array_values($this->key->columns)[0]->sql . ' IN (' . implode(', ', $terms) . ')';
+			$where .= $lock ? ' FOR UPDATE' : '';
 			$rows[] = $this->connection->fetchAllNumeric("SELECT $list FROM $this->from WHERE $where", $values, $types);
 		}
 		return array_merge(...$rows);

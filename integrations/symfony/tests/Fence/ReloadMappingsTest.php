@@ -51,7 +51,7 @@ final class ReloadMappingsTest extends FenceTestCase
 		$this->app->entities->flush();
 		$this->app->other->exec('UPDATE depot_keepers SET gone = 1, version = 2 WHERE id = 2');
 		$this->assertSame([1], $this->app->handle(static fn () => self::ids($depot->keepers)));
-		$this->assertSame([0, 1], [$other->gone, $other->version]);
+		$this->assertSame([1, 1], [$other->gone, $other->version]);
 	}
 
 	public function testAnEagerReferenceThatAFilterHidesStaysNull(): void

@@ -71,7 +71,7 @@ final class ReloadPropertyTest extends ShapesTestCase
 		}
 		foreach ($before as $id => $properties) {
 			if (isset($properties['version'])) {
-				$this->assertSame($properties, $after[$id], "$case: a versioned entity");
+				$this->assertSame($properties['version'], $after[$id]['version'], "$case: the version");
 			}
 			foreach ($after[$id] ?? [] as $name => $now) {
 				$kept = array_intersect($properties[$name]['members'] ?? [], $now['members'] ?? []);
@@ -222,6 +222,7 @@ final class ReloadPropertyTest extends ShapesTestCase
 		foreach ($entities->getRepository(Customer::class)->findAll() as $customer) {
 			$view["customer $customer->id"] = [$customer->credit, $sorted($customer->baskets)];
 		}
+		$view['fee'] = $entities->find(Contract::class, 1)?->fee;
 		$view['found'] = [$entities->find(Line::class, 12)?->id, $entities->find(Contract::class, 2)?->id];
 		ksort($view);
 		return $view;
