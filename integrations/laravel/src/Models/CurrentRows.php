@@ -7,7 +7,12 @@ use Closure;
 use Illuminate\Database\Connection;
 use Illuminate\Database\ConnectionInterface;
 use Illuminate\Database\ConnectionResolverInterface;
+use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
+use Illuminate\Database\Eloquent\Relations\Pivot;
+use Illuminate\Database\MySqlConnection;
+use Illuminate\Database\Query\Builder;
+use Illuminate\Database\QueryException;
 use Illuminate\Support\Facades\Log;
 use Illuminate\Support\Str;
 use PDO;
@@ -23,8 +28,14 @@ use WeakMap;
  */
 final class CurrentRows implements ConnectionResolverInterface
 {
-	/** @var WeakMap<Connection, bool>|null the connections that have our callback, and whether it is on */
-	private static ?WeakMap $locking = null;
+	/** MySQL's errors for an unknown NOWAIT or variable, a missing privilege, and a read-only server or transaction. */
+	private const CANNOT_LOCK = [1064, 1193, 1142, 1290, 1792];
+
+	/** Set once a model could not be reloaded. */
+	public ?UnreachableOrigin $failure = null;
+
+	/** The SQL of the running read. */
+	private string $sent = '';
 
 	private ConnectionResolverInterface $resolver;
 
@@ -51,7 +62,7 @@ final class CurrentRows implements ConnectionResolverInterface
 	public function read(Model $model, Closure $callback, bool $isRestored = false): ?array
 	{
 		$this->resolver = Model::getConnectionResolver() ?? app('db');
-		$this->mayReconnect = $isRestored;
+		[$this->mayReconnect, $this->sent] = [$isRestored, ''];
 		Model::setConnectionResolver($this);
 		try {
 			// A model that overrides getConnection() does not ask its resolver.
@@ -60,18 +71,15 @@ final class CurrentRows implements ConnectionResolverInterface
 			if (($model->exists && self::hasMoved($model)) || $this->hasLeftOrigin($model->getConnection())) {
 				throw new UnreachableOrigin();
 			}
-			return [$callback()];
+			return [$this->pastCaches($callback(), $this->sent)];
 		} catch (UnreachableOrigin) {
-			self::warn($model);
+			$this->warn($model);
 			return null;
 		} finally {
 			Model::setConnectionResolver($this->resolver);
 			foreach ($this->replicas as [$db, $replica]) {
 				// A reconnect has made a new one.
 				$db->setReadPdo($db->getRawReadPdo() ?? $replica);
-				if (isset(self::$locking[$db])) {
-					self::$locking[$db] = false;
-				}
 			}
 			// A connection refers to itself through its grammar, so it would stay open until a garbage collection.
 			foreach ($this->reopened as $db) {
@@ -91,13 +99,14 @@ final class CurrentRows implements ConnectionResolverInterface
 			|| (is_string($connection) && Str::before($connection, '::') !== $current);
 	}
 
-	public static function warn(Model $model): void
+	public function warn(Model $model): void
 	{
-		Log::warning(sprintf(
+		$this->failure = new UnreachableOrigin(sprintf(
 			'%s was not reloaded under the lock, and may be stale: the job has switched databases before its lock. '
 				. 'Switch in a listener for JobProcessing, or load the model in handle()',
 			$model::class,
 		));
+		Log::warning($this->failure->getMessage());
 	}
 
 	/**
@@ -157,16 +166,46 @@ final class CurrentRows implements ConnectionResolverInterface
 			// Laravel reads a model from the primary, but its relations from a replica.
 			$this->replicas[spl_object_id($db)] = [$db, $db->getRawReadPdo()];
 			$db->setReadPdo(null);
-			if ($db->transactionLevel() > 0 && in_array($db->getDriverName(), ['mysql', 'mariadb'], true)) {
-				self::lockReads($db);
+			static $watched = new WeakMap();
+			if (!isset($watched[$db])) {
+				$watched[$db] = true;
+				$db->beforeExecuting(self::beforeQuery(...));
 			}
 		}
 	}
 
+	/**
+	 * If no query has named a model's table, a package's cache has answered. Then its row is read with plain SQL.
+	 *
+	 * @param list<Model> $parents relations can lead back to them
+	 */
+	private function pastCaches(mixed $found, string $sent, array $parents = []): mixed
+	{
+		if ($found instanceof Collection) {
+			$members = array_map(fn ($one): mixed => $this->pastCaches($one, $sent, $parents), $found->all());
+			return $members === $found->all() ? $found : new $found(array_values(array_filter($members)));
+		}
+		if (!$found instanceof Model || $found instanceof Pivot || in_array($found, $parents, true)) {
+			return $found;
+		}
+		foreach ($found->getRelations() as $name => $related) {
+			$found->setRelation($name, $this->pastCaches($related, $sent, [...$parents, $found]));
+		}
+		[$db, $table, $key] = [$found->getConnection(), $found->getTable(), $found->getKeyName()];
+		$isWatched = isset($this->replicas[spl_object_id($db)]) && $db->getRawPdo() !== null;
+		if (!$isWatched || !Merge::hasKey($found) || str_contains($sent, $db->getQueryGrammar()->wrapTable($table))) {
+			return $found;
+		}
+		$row = (new Builder($db))->from($table)->where($key, $found->getRawOriginal($key))->first();
+		// The row may point to other parents by now. Merge looks for the single models that this one lacks.
+		$kept = array_filter($found->getRelations(), fn ($one) => $one instanceof Collection || $one instanceof Pivot);
+		return $row === null ? null : $found->newFromBuilder((array) $row)->setRelations($kept);
+	}
+
 	private function hasLeftOrigin(Connection $db): bool
 	{
-		$name = array_search($db, DatabaseConnections::open(), true);
-		return $name !== false && isset($this->origins[$name]) && !$this->origins[$name]->matches($db);
+		$origin = $this->origins[(string) array_search($db, DatabaseConnections::open(), true)] ?? null;
+		return $origin !== null && !$origin->matches($db, $this->mayReconnect);
 	}
 
 	private function connectionToOrigin(string $name): ConnectionInterface
@@ -176,7 +215,7 @@ final class CurrentRows implements ConnectionResolverInterface
 			return $this->resolver->connection($name);
 		}
 		$db = $origin->hasSameSettings() ? $this->resolver->connection($name) : null;
-		if ($db instanceof Connection && $origin->matches($db) && ($this->mayReconnect || !$origin->wasLeft)) {
+		if ($db instanceof Connection && $origin->matches($db, $this->mayReconnect)) {
 			return $db;
 		}
 		if (!$this->mayReconnect) {
@@ -185,19 +224,39 @@ final class CurrentRows implements ConnectionResolverInterface
 		return $this->reopened[$name] ??= $origin->connect() ?? throw new UnreachableOrigin();
 	}
 
-	/** In InnoDB, only a locking read sees what was committed after the transaction's first read. */
-	private static function lockReads(Connection $db): void
+	/** Eloquent builds the queries for relations itself, so the SQL is the one place that all of them pass. */
+	private static function beforeQuery(mixed &$sql, mixed $bindings, Connection $db): void
 	{
-		self::$locking ??= new WeakMap();
-		if (!isset(self::$locking[$db])) {
-			// Eloquent builds the queries for relations itself, so the SQL is the one place that all of them pass.
-			$db->beforeExecuting(static function (mixed &$sql, mixed $bindings, Connection $db): void {
-				$isSelect = (self::$locking[$db] ?? false) && str_starts_with($sql, 'select ');
-				if ($isSelect && preg_match('/ (for update|for share|lock in share mode)\b/i', $sql) !== 1) {
-					$sql .= ' lock in share mode';
-				}
-			});
+		$reader = Model::getConnectionResolver();
+		if ($reader instanceof self) {
+			$reader->sent .= $sql;
+			$isPlain = preg_match('/^select (?!.* (?i:for update|for share|lock in share mode)\b)/s', $sql) === 1;
+			if ($isPlain && $db->transactionLevel() > 0 && in_array($db->getDriverName(), ['mysql', 'mariadb'], true)) {
+				$sql .= self::mustShare($db, $sql, $bindings) ? ' lock in share mode' : ' for update';
+			}
 		}
-		self::$locking[$db] = true;
+	}
+
+	/**
+	 * In InnoDB, only a locking read sees past the snapshot. A shared lock deadlocks two jobs that then update the row,
+	 * and an exclusive one deadlocks two that share it already, as after inserts with a foreign key to it.
+	 */
+	private static function mustShare(Connection $db, string $sql, mixed $bindings): bool
+	{
+		$share = $db instanceof MySqlConnection && $db->isMaria() ? 'lock in share mode' : 'for share';
+		$isFree = static function (string $lock) use ($db, $sql, $bindings): bool {
+			try {
+				return is_array($db->select("$sql $lock nowait", $bindings));
+			} catch (QueryException $problem) {
+				return in_array($problem->errorInfo[1] ?? 0, [1205, 3572], true) ? false : throw $problem;
+			}
+		};
+		try {
+			// With that setting, a failed try would roll back. The third try is for a writer that has just committed.
+			return $db->scalar('SELECT @@innodb_rollback_on_timeout')
+				|| (!$isFree('for update') && $isFree($share) && !$isFree('for update'));
+		} catch (QueryException $problem) {
+			return in_array($problem->errorInfo[1] ?? 0, self::CANNOT_LOCK, true) ?: throw $problem;
+		}
 	}
 }

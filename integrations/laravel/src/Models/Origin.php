@@ -12,6 +12,7 @@ use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Events\JobProcessing;
 use Illuminate\Queue\Jobs\Job as BaseJob;
 use Illuminate\Support\ConfigurationUrlParser;
+use PDO;
 use RedisLock\Laravel\CallStack;
 use RedisLock\Laravel\Loss\DatabaseConnections;
 use WeakMap;
@@ -34,11 +35,11 @@ final class Origin
 	/** @var WeakMap<Job, array<string, self>>|null */
 	private static ?WeakMap $jobs = null;
 
-	/** @var WeakMap<Connection, int>|null how often a statement has switched each */
+	/** @var WeakMap<Connection, int>|null when a statement has last switched each */
 	private static ?WeakMap $switches = null;
 
-	/** The job has connected elsewhere under this name, even if it has come back since. */
-	public bool $wasLeft = false;
+	/** The job has switched elsewhere under this name, even if it has come back since. */
+	private bool $wasLeft = false;
 
 	private readonly string $name;
 
@@ -51,8 +52,16 @@ final class Origin
 	/** No other connection can see its rows. */
 	private readonly bool $isPrivate;
 
+	/** @var array{string, string}|null a query for the schema, and its answer before the job's first switch */
+	private ?array $schema = null;
+
 	private function __construct(Connection $db)
 	{
+		static $watched = new WeakMap();
+		if (!isset($watched[$db])) {
+			$watched[$db] = true;
+			$db->beforeExecuting(self::beforeStatement(...));
+		}
 		$this->name = (string) $db->getName();
 		$this->settings = $this->currentSettings();
 		$this->state = self::stateOf($db);
@@ -90,9 +99,15 @@ final class Origin
 		return self::address($this->currentSettings()) === self::address($this->settings);
 	}
 
-	public function matches(Connection $db): bool
+	/** @param bool $isRestored false: a model may have been read while the job was elsewhere */
+	public function matches(Connection $db, bool $isRestored = true): bool
 	{
-		return $this->hasSameSettings() && self::stateOf($db) === $this->state;
+		$hasSwitched = (self::$switches[$db] ?? 0) !== $this->state[3] && $this->hasSameSettings();
+		if ($hasSwitched && $this->schema !== null && self::ask($db, $this->schema[0]) === $this->schema) {
+			// The database says that those statements have changed nothing.
+			self::$switches?->offsetSet($db, $this->state[3]);
+		}
+		return $this->hasSameSettings() && self::stateOf($db) === $this->state && ($isRestored || !$this->wasLeft);
 	}
 
 	/** @return Connection|null a second connection; null unless it certainly shows the rows that the first one showed */
@@ -109,11 +124,33 @@ final class Origin
 		return $db !== null && self::stateOf($db) === $this->state ? $db : null;
 	}
 
+	/** Only a job that switches by a statement pays for this query. */
+	private static function beforeStatement(mixed $sql, mixed $bindings, Connection $db): void
+	{
+		foreach (preg_match(self::SWITCH, $sql) === 1 ? self::$jobs ?? [] : [] as $origins) {
+			$origin = $origins[(string) $db->getNameWithReadWriteType()] ?? null;
+			if ($origin !== null && !($origin->wasLeft = $origin->wasLeft || !$origin->matches($db))) {
+				// In PostgreSQL, a SELECT or a real PREPARE fixes the snapshot and the isolation level of a transaction.
+				$path = $db->transactionLevel() > 0 ? 'show search_path' : 'select current_schemas(false)::text';
+				$origin->schema ??= self::ask($db, $db->getDriverName() === 'pgsql' ? $path : 'select database()');
+			}
+		}
+	}
+
+	/** @return array{string, string}|null as $schema. The application's query log and listeners do not see it */
+	private static function ask(Connection $db, string $sql): ?array
+	{
+		return rescue(static function () use ($db, $sql): ?array {
+			$query = $db->getPdo()->prepare($sql, [PDO::ATTR_EMULATE_PREPARES => true]);
+			return $query->execute() ? [$sql, (string) $query->fetchColumn()] : null;
+		}, report: false);
+	}
+
 	private static function noticeStatement(QueryExecuted $query): void
 	{
 		if (preg_match(self::SWITCH, $query->sql) === 1) {
 			self::$switches ??= new WeakMap();
-			self::$switches[$query->connection] = (self::$switches[$query->connection] ?? 0) + 1;
+			self::$switches[$query->connection] = (int) hrtime(true);
 		}
 	}
 
