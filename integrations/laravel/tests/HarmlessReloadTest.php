@@ -182,8 +182,10 @@ final class HarmlessReloadTest extends DatabaseTestCase
 		$places = [
 			'restored' => fn () => $this->seenAfter($class::find(1), $theirs),
 			'queued relation' => fn () => $this->seenAfter(SettingsNote::with('settings')->find(1), $theirs)->settings,
-			'early relation' => fn () =>
-				$this->seenAfter(SettingsNote::find(1), fn ($note) => [$note->settings, $this->write($theirs)])->settings,
+			'early relation' => fn () => $this->seenAfter(SettingsNote::find(1), fn ($note) => [
+				$note->settings,
+				$this->write($theirs),
+			])->settings,
 		];
 		foreach ($places as $place => $seen) {
 			$this->write('UPDATE settings SET data = \'{"plan":"free","trial_country":"de"}\'');

@@ -246,7 +246,8 @@ final class CurrentRows implements ConnectionResolverInterface
 		$share = $db instanceof MySqlConnection && $db->isMaria() ? 'lock in share mode' : 'for share';
 		$isFree = static function (string $lock) use ($db, $sql, $bindings): bool {
 			try {
-				return is_array($db->select("$sql $lock nowait", $bindings));
+				$db->select("$sql $lock nowait", $bindings);
+				return true;
 			} catch (QueryException $problem) {
 				return in_array($problem->errorInfo[1] ?? 0, [1205, 3572], true) ? false : throw $problem;
 			}
@@ -254,7 +255,7 @@ final class CurrentRows implements ConnectionResolverInterface
 		try {
 			// With that setting, a failed try would roll back. The third try is for a writer that has just committed.
 			return $db->scalar('SELECT @@innodb_rollback_on_timeout')
-				|| (!$isFree('for update') && $isFree($share) && !$isFree('for update'));
+				|| (!$isFree('for update') && $isFree($share) && !$isFree('for update')); // @phpstan-ignore-line
 		} catch (QueryException $problem) {
 			return in_array($problem->errorInfo[1] ?? 0, self::CANNOT_LOCK, true) ?: throw $problem;
 		}

@@ -130,7 +130,7 @@ final class Origin
 		foreach (preg_match(self::SWITCH, $sql) === 1 ? self::$jobs ?? [] : [] as $origins) {
 			$origin = $origins[(string) $db->getNameWithReadWriteType()] ?? null;
 			if ($origin !== null && !($origin->wasLeft = $origin->wasLeft || !$origin->matches($db))) {
-				// In PostgreSQL, a SELECT or a real PREPARE fixes the snapshot and the isolation level of a transaction.
+				// In PostgreSQL, a SELECT or a real PREPARE would fix the isolation level of a transaction.
 				$path = $db->transactionLevel() > 0 ? 'show search_path' : 'select current_schemas(false)::text';
 				$origin->schema ??= self::ask($db, $db->getDriverName() === 'pgsql' ? $path : 'select database()');
 			}
