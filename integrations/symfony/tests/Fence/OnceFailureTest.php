@@ -13,6 +13,9 @@ use RedisLock\Symfony\Tests\Fence\Webhook\Entity\Receipt;
 use RedisLock\Symfony\Tests\Fence\Webhook\Entity\Wallet;
 use RedisLock\Symfony\Tests\Fence\Webhook\WebhookTestCase;
 use RedisLock\Symfony\Tests\Support\Eventually;
+use Symfony\Bundle\FrameworkBundle\Console\Application;
+use Symfony\Component\Console\Input\StringInput;
+use Symfony\Component\Console\Output\NullOutput;
 use Symfony\Component\HttpFoundation\Response;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
@@ -49,6 +52,17 @@ final class OnceFailureTest extends WebhookTestCase
 		$action = $this->chargeAndFailOnce(fn ($callback) => $this->service()->run('id', $callback));
 		$results = [$this->app->request($action, catch: true), $this->app->request($action, catch: true)];
 		$this->assertSame([['failed', true], [1000], 750], [$results, $this->receipts(), $this->cents()]);
+	}
+
+	public function testSoCanTheListenerOfAFailedCommand(): void
+	{
+		$this->start('web');
+		$this->recordOn('console.error');
+		$console = new Application($this->app);
+		$work = $this->chargeAndFailOnce(fn ($callback) => $this->service()->run('id', $callback));
+		$console->register('charge')->setCode(static fn (): int => (int) $work());
+		$problem = $this->failureOf(static fn () => $console->doRun(new StringInput('charge'), new NullOutput()));
+		$this->assertSame([DomainException::class, [1000]], [$problem::class, $this->receipts()]);
 	}
 
 	#[TestWith(['bus', 'pgsql'])]

@@ -79,7 +79,8 @@ final class OnceUnfinishedTest extends WebhookTestCase
 	{
 		$this->start('bus');
 		$once = fn () => $this->lock()->once('id', fn () => $this->defer($inside));
-		$this->consume(fn () => [$once(), $this->defer($after)]);
+		$fates = $this->consume(fn () => [$once(), $this->defer($after)]);
+		$this->assertSame($inside === 'down' ? $fate : 'PDOException', $fates[1]);
 		$this->assertSame([$fate], $this->consume($once));
 	}
 
