@@ -11,18 +11,21 @@ use Cluster;
 use Illuminate\Cache\RateLimiting\Limit;
 use Illuminate\Queue\Middleware\RateLimited;
 use Illuminate\Queue\Middleware\SkipIfBatchCancelled;
+use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Support\Facades\Artisan;
 use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use Illuminate\Support\Facades\RateLimiter;
+use Illuminate\Support\Facades\Schema;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
+use WeakReference;
 
 require_once __DIR__ . '/../../../tests/php/include/cluster.inc';
 
@@ -320,6 +323,42 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->assertSame([[], 1], [$this->jobsThatSaid(), DB::table('failed_jobs')->count()]);
 	}
 
+	public function testOnlyTheFirstJobOfABurstWaitsAMoment(): void
+	{
+		$this->assertSame(1, $this->waitsOf(fn () => array_map(fn ($id) => $this->park(self::job($id)), ['1', '2'])));
+		dispatch(self::job('holder'));
+		$this->runJobs(3);
+		$this->assertSame(1, $this->waitsOf(fn () => $this->park(self::job('3'))));
+	}
+
+	public function testAParkedJobKeepsItsRowOnEachDatabase(): void
+	{
+		$this->useQueue('database');
+		foreach (['mysql', 'sqlite'] as $connection) {
+			config(['queue.connections.database.connection' => $connection]);
+			config(['queue.connections.database.table' => $this->id]);
+			app()->forgetInstance('queue');
+			app()->forgetInstance('queue.worker');
+			Queue::clearResolvedInstances();
+			Schema::connection($connection)->create($this->id, function ($table) {
+				$table->id();
+				$table->string('queue')->index();
+				$table->longText('payload');
+				$table->unsignedTinyInteger('attempts');
+				foreach (['reserved_at', 'available_at', 'created_at'] as $column) {
+					$table->unsignedInteger($column)->nullable();
+				}
+			});
+			array_map(fn ($id) => $this->park(self::job($id)), ['1', '2']);
+			$this->assertSame([1, 2], DB::connection($connection)->table($this->id)->orderBy('id')->pluck('id')->all());
+			dispatch(self::job('holder'));
+			dispatch(new PlainJob('backlog'));
+			$this->runJobs(4);
+			$this->assertSame(['holder', '1', '2', 'backlog'], $this->jobsThatSaid());
+			Schema::connection($connection)->drop($this->id);
+		}
+	}
+
 	public function testAnOverdueJobWaitsAmongOtherCallers(): void
 	{
 		$this->park(self::job('overdue'));
@@ -337,14 +376,34 @@ final class ParkingTest extends ContendedQueueTestCase
 		($lock = Cache::client()->lock('a', 600, label: 'Export'))->acquire();
 		$since = Cache::client()->inspect('a', details: true)['details']['since'];
 		$this->until(fn () => time() - (int) $since > 2);
-		$this->assertSame(1, $this->waitsOf(fn () => $this->runJobs()));
+		$this->assertSame(0, $this->waitsOf(fn () => $this->runJobs()));
 		$lock->release();
 
 		// This holder does not show its age.
 		Cache::lock('a', 600)->get();
-		$this->assertSame(2, $this->waitsOf(fn () => $this->runJobs()), 'a moment, and then in line');
 		$this->assertSame(1, $this->waitsOf(fn () => $this->runJobs()));
+		$this->assertSame(0, $this->waitsOf(fn () => $this->runJobs()));
 		$this->assertSame(6, $this->refusals());
+	}
+
+	public function testAJobThatRunsWithoutAWorkerIsNotKeptInMemory(): void
+	{
+		array_map(fn ($id) => dispatch(self::job($id)), ['1', '2']);
+		$first = WeakReference::create(tap(Queue::pop())->fire());
+		Queue::pop()->fire();
+		gc_collect_cycles();
+		$this->assertNull($first->get());
+	}
+
+	/** As the guide "Replacing WithoutOverlapping" says. */
+	public function testTheNameThatExcludesAJobOfWithoutOverlapping(): void
+	{
+		$fenced = Fenced::writes('laravel-queue-overlap:' . ScriptedJob::class . ':7')->waitFor(0)->dontRelease();
+		dispatch(new ScriptedJob(fn () => $this->runJobs(), [new WithoutOverlapping(7)]));
+		dispatch(new ScriptedJob(fn () => null, [$fenced]));
+		$this->runJobs();
+		$this->assertSame(1, $this->refusals());
+		$this->assertNothingLeft();
 	}
 
 	/** Runs the job while a caller holds the lock whose release wakes nobody. */

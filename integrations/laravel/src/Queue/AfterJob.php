@@ -6,7 +6,6 @@ namespace RedisLock\Laravel\Queue;
 
 use Closure;
 use Illuminate\Contracts\Queue\Job;
-use WeakMap;
 
 /**
  * Runs steps when the worker is done with a job: its chain and batch have advanced, and it is deleted or released.
@@ -16,21 +15,23 @@ use WeakMap;
  */
 final class AfterJob
 {
-	/** @var WeakMap<Job, list<Closure>>|null */
-	private static ?WeakMap $steps = null;
+	/** @var array<int, array{Job, Closure}> */
+	private static array $steps = [];
 
 	public static function add(Job $job, Closure $step): void
 	{
-		self::$steps ??= new WeakMap();
-		self::$steps[$job] = [...self::$steps[$job] ?? [], $step];
+		// Code that runs jobs without Laravel's worker never calls run().
+		$isPending = static fn (array $one): bool => $one[0] === $job || !$one[0]->isDeletedOrReleased();
+		self::$steps = [...array_filter(self::$steps, $isPending), [$job, $step]];
 	}
 
 	public static function run(Job $job): void
 	{
-		$steps = self::$steps[$job] ?? [];
-		unset(self::$steps[$job]);
-		foreach ($steps as $step) {
-			rescue($step);
+		foreach (self::$steps as $index => [$of, $step]) {
+			if ($of === $job) {
+				unset(self::$steps[$index]);
+				rescue($step);
+			}
 		}
 	}
 }

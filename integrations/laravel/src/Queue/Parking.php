@@ -24,6 +24,9 @@ final class Parking
 	/** Seconds after a full wait in vain in which no other worker of the queue tries one. */
 	private const PAUSE = 10.0;
 
+	/** The tag of the lock that this worker's last job did not get. A burst of jobs for it need not wait one by one. */
+	private static ?string $lastRefused = null;
+
 	private readonly Client $client;
 
 	private readonly string $tag;
@@ -54,9 +57,13 @@ final class Parking
 		$deadline = min($this->contention->end(), $this->contention->job->retryUntil() ?: PHP_INT_MAX);
 		// A parked job might return too late, or be counted twice by a rate limiter.
 		$mustWait = $deadline - $now <= $this->longestDelay || !$isRepeatable;
-		$fence = $acquire($mustWait ? $fullWait : self::MOMENT);
-		$isOverdue = $fence === null && !$mustWait && $now - $this->contention->since > $fullWait;
-		return $isOverdue ? $this->waitInLine($acquire, $fullWait) : $fence;
+		$moment = self::$lastRefused === $this->tag ? 0.0 : self::MOMENT;
+		$fence = $acquire($mustWait ? $fullWait : $moment);
+		if ($fence === null && !$mustWait && $now - $this->contention->since > $fullWait) {
+			$fence = $this->waitInLine($acquire, $fullWait);
+		}
+		self::$lastRefused = $fence === null ? $this->tag : null;
+		return $fence;
 	}
 
 	public function park(int $delay): void

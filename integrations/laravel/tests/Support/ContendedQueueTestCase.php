@@ -29,7 +29,10 @@ abstract class ContendedQueueTestCase extends QueueTestCase
 	protected function tearDown(): void
 	{
 		ScriptedJob::$scripts = [];
+		$connections = DB::getConnections();
 		parent::tearDown();
+		// The application of a finished test can stay in memory, and the servers allow only so many connections.
+		array_map(fn ($connection) => $connection->disconnect(), $connections);
 	}
 
 	protected function environment(): array
