@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-// For bench/withdrawals, which has checked the arguments: ROUNDS WITHDRAWALS [PERFORMANCE-PAGE README]
+// The part "locks" of bench/withdrawals, which has checked the arguments: ROUNDS WITHDRAWALS [--write]
 
 namespace RedisLock\Bench\Withdrawals;
 
@@ -12,18 +12,12 @@ use function RedisLock\Tests\Withdrawals\extra_statements;
 use function RedisLock\Tests\Withdrawals\storm;
 
 require __DIR__ . '/../tests/system/withdrawals/faults.php';
+require __DIR__ . '/withdrawals_report.php';
 
 const TITLES = [
 	'laravel' => ['stock' => '`WithoutOverlapping`', 'once' => '`Fenced::once()`'],
 	'symfony' => ['stock' => "Symfony's lock", 'once' => '`MessageLock::once()`'],
 ];
-
-/** @param list<int|float> $values */
-function median(array $values): float
-{
-	sort($values);
-	return $values[intdiv(count($values), 2)];
-}
 
 /** @return array{withdrawals: int, cents: int, repeated: int, missing: int, wrongBalances: int} */
 function books(Bank $bank, string $form): array
@@ -56,10 +50,8 @@ function measure(string $framework, int $rounds, int $withdrawals): array
 	$all = number_format($withdrawals);
 	$rows = [];
 	foreach (TITLES[$framework] as $form => $title) {
-		$seconds = array_column($results[$form], 'seconds');
-		$ratios = array_map(fdiv(...), $seconds, array_column($results['stock'], 'seconds'));
 		$rows["$all withdrawals of one cent"][] = $title;
-		$rows['time'][] = sprintf('%.1f s (%.2f ×)', median($seconds), median($ratios));
+		$rows['time'][] = sprintf('%.1f s', median(array_column($results[$form], 'seconds')));
 		$rows['attempts'][] = number_format(median(array_column($results[$form], 'attempts')));
 		$rows['lost updates'][] = number_format(array_sum(array_column($results[$form], 'lost')));
 		$cents = $repeated = $statements = '';
@@ -79,36 +71,14 @@ function measure(string $framework, int $rounds, int $withdrawals): array
 	return $rows;
 }
 
-/** @param array<string, list<string>> $rows the first has the titles */
-function table(array $rows): string
-{
-	$lines = [];
-	foreach ($rows as $name => $cells) {
-		$lines[] = "| $name | " . implode(' | ', $cells) . " |\n";
-		if (count($lines) === 1) {
-			$lines[] = str_repeat('|---', count($cells) + 1) . "|\n";
-		}
-	}
-	return "\n" . implode('', $lines);
-}
-
 [$rounds, $withdrawals] = [(int) $_SERVER['argv'][1], (int) $_SERVER['argv'][2]];
-preg_match('/^model name\s*:\s*(.+)$/m', (string) @file_get_contents('/proc/cpuinfo'), $processor);
-$machine = sprintf(
-	"\nMeasured at commit %s on %s, %d cores, load %.1f at the start, %d rounds. PHP %s, Laravel 12, Symfony 7.\n",
-	trim((string) shell_exec('git -C ' . escapeshellarg(__DIR__) . ' rev-parse --short HEAD 2>/dev/null')) ?: '?',
-	trim($processor[1] ?? php_uname('m')),
-	(int) shell_exec('nproc'),
-	(sys_getloadavg() ?: [0])[0],
-	$rounds,
-	PHP_VERSION,
-);
+$machine = machine($rounds);
 $laravel = measure('laravel', $rounds, $withdrawals);
-$both = table(array_merge_recursive($laravel, measure('symfony', $rounds, $withdrawals))) . $machine;
-echo $both;
-$texts = [$both, table(array_slice($laravel, 0, 5))];
-foreach (array_slice($_SERVER['argv'], 3) as $index => $page) {
-	$place = "~<!-- bench: withdrawals -->\n\K.*?(?=<!-- /bench -->)~s";
-	$old = (string) file_get_contents($page);
-	file_put_contents($page, preg_replace_callback($place, static fn (): string => "$texts[$index]\n", $old, 1));
-}
+$table = table(array_merge_recursive($laravel, measure('symfony', $rounds, $withdrawals)));
+$headline = sprintf(
+	"With kills and pauses, %s withdrawals of one cent took %s cents under Laravel's `WithoutOverlapping`, "
+		. 'and %s under `Fenced`.',
+	number_format($withdrawals),
+	...$laravel['cents taken under faults'],
+);
+publish('withdrawals', "$table\n$machine, Symfony 7.", $headline);

@@ -42,7 +42,8 @@ final class Bank extends Fleet
 	{
 		$numbers = range($this->lastNumber + 1, $this->lastNumber += $count);
 		foreach ($numbers as $number) {
-			$this->accounts[$number] = $this->accounts[$sameAccountAs ?? 0] ?? 1 + crc32("$number") % $this->accountCount;
+			$any = 1 + crc32("$number") % $this->accountCount;
+			$this->accounts[$number] = $this->accounts[$sameAccountAs ?? 0] ?? $any;
 		}
 		return $numbers;
 	}
@@ -56,7 +57,12 @@ final class Bank extends Fleet
 
 	public function auditRows(int $number): int
 	{
-		return $this->database->pdo->query("SELECT COUNT(*) FROM audit WHERE number = $number")->fetchColumn();
+		return $this->value("SELECT COUNT(*) FROM audit WHERE number = $number");
+	}
+
+	public function value(string $sql): mixed
+	{
+		return $this->database->pdo->query($sql)->fetchColumn();
 	}
 
 	/**
