@@ -6,6 +6,7 @@ declare(strict_types=1);
 namespace RedisLock\Tests\Withdrawals;
 
 require __DIR__ . '/faults.php';
+require __DIR__ . '/invoices.php';
 
 [$frameworks, $parts, $database] = [explode(' ', $argv[2]), explode(' ', $argv[3]), $argv[4]];
 $scenarios = [
@@ -25,6 +26,12 @@ $report = static function (bool $holds, string $line) use (&$hasFailed): void {
 	echo $holds ? 'ok' : 'FAILED', " $line\n";
 };
 foreach ($frameworks as $framework) {
+	if ($database === 'pgsql' && in_array('invoices', $parts, true)) {
+		invoices($framework, $report);
+	}
+	if ($parts === ['invoices']) {
+		continue;
+	}
 	$bank = new Bank($framework, $database === 'mariadb' ? 'mysql' : $database);
 	$possible = $database === 'sqlite' ? array_diff($parts, ['cuts', 'statements']) : $parts;
 	foreach (array_merge(...array_values(array_intersect_key($scenarios, array_flip($possible)))) as $name => $run) {

@@ -62,6 +62,11 @@ final class Recipes
 				new App\Kernel($context['APP_ENV'], (bool) $context['APP_DEBUG']),
 			);
 			PHP;
+		$index = <<<'PHP'
+			<?php
+			require_once dirname(__DIR__) . '/vendor/autoload_runtime.php';
+			return fn (array $context) => new App\Kernel($context['APP_ENV'], (bool) $context['APP_DEBUG']);
+			PHP;
 		$kernel = <<<'PHP'
 			<?php
 			namespace App;
@@ -113,11 +118,13 @@ final class Recipes
 				$bundle('Symfony\Bundle\FrameworkBundle\FrameworkBundle')
 					+ ['env' => ['APP_ENV' => 'dev', 'APP_SECRET' => ''], 'composer-scripts' => ['cache:clear' => 'symfony-cmd']],
 				[
+					'public/index.php' => $index,
 					'src/Kernel.php' => $kernel,
 					'config/services.yaml' => $services,
 					'config/packages/framework.yaml' => "framework:\n    secret: '%env(APP_SECRET)%'\n    session: true\nwhen@test:\n    framework:\n        test: true\n",
 				],
 			],
+			'symfony/routing' => [[], ['config/routes.yaml' => "controllers:\n    resource: routing.controllers\n"]],
 			'symfony/lock' => [['env' => ['LOCK_DSN' => 'flock']], ['config/packages/lock.yaml' => "framework:\n    lock: '%env(LOCK_DSN)%'\n"]],
 			'symfony/messenger' => [
 				['env' => ['MESSENGER_TRANSPORT_DSN' => 'doctrine://default?auto_setup=0']],

@@ -64,6 +64,10 @@ final class Skeleton
 			$this->write($name[1], $code);
 			return;
 		}
+		if (str_contains($code, '127.0.0.1:8000')) {
+			$this->runBesideWebServer($code);
+			return;
+		}
 		// What runs until it is stopped is for another terminal.
 		[$commands, $worker] = preg_match('~^(.*?)(bin/console messenger:consume async -vv\n)$~s', $code, $match) ? [$match[1], $match[2]] : [$code, null];
 		$this->run($commands);
@@ -113,6 +117,21 @@ final class Skeleton
 		}
 		$this->workers = [];
 		$this->redis->kill();
+	}
+
+	/** The server is the one that the page names, on a free port. Any answer but a success fails. */
+	private function runBesideWebServer(string $commands): void
+	{
+		$serve = ['setpriv', '--pdeathsig', 'KILL', 'php', '-d', 'variables_order=EGPCS', '-S', '127.0.0.1:0', '-t', 'public'];
+		$server = new Worker(['env', '-C', $this->place, ...$this->environment(), ...$serve], $this->folder);
+		try {
+			Eventually::true('the web server has started', static fn () => str_contains($server->output(), 'started'));
+			preg_match('/127\.0\.0\.1:\d+/', $server->output(), $address);
+			$this->run(strtr($commands, ['127.0.0.1:8000' => $address[0], 'curl ' => 'curl --fail-with-body ']));
+		} finally {
+			$server->signal(SIGKILL);
+			$server->wait();
+		}
 	}
 
 	/**

@@ -27,6 +27,7 @@ config([
 	'cache.stores.redis.driver' => $isStock ? 'redis' : 'redislock',
 	'cache.stores.redis.lock_connection' => 'cache',
 	'database.redis.cache.port' => getenv('TEST_LOCK_PORT'),
+	'database.redis.cache.database' => 0,
 	'database.redis.default.port' => getenv('TEST_QUEUE'),
 	'database.default' => 'main',
 	'database.connections.main' => json_decode(getenv('TEST_DATABASE'), true),
