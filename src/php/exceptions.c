@@ -2,6 +2,10 @@
 
 #include "zend_exceptions.h"
 
+enum {
+	LOST_MESSAGE_SIZE = RL_ERROR_MESSAGE_SIZE + 256
+};
+
 zend_class_entry *redislock_ce_exception;
 zend_class_entry *redislock_ce_failure_exception;
 zend_class_entry *redislock_ce_connection_exception;
@@ -105,7 +109,7 @@ void php_redislock_throw(const rl_client *client, const rl_error *error)
 	}
 }
 
-void php_redislock_throw_lost(const char *message, bool expired, zval *result)
+static void throw_lost(const char *message, bool expired, zval *result)
 {
 	zend_object *thrown = zend_throw_exception(redislock_ce_lost_exception, message, 0);
 
@@ -132,9 +136,30 @@ void php_redislock_throw_lost_lock(const rl_lock *lock, const rl_client *client,
 	zval *result)
 {
 	char name[100];
-	char message[256];
+	char failure[RL_ERROR_MESSAGE_SIZE];
+	char message[LOST_MESSAGE_SIZE];
 
 	php_redislock_lock_show_name(lock, client, name, sizeof(name));
-	snprintf(message, sizeof(message), "Lock \"%s\": %s", name, why);
-	php_redislock_throw_lost(message, expired, result);
+	if (why != NULL && rl_lock_renewal_failure(lock, failure, sizeof(failure))) {
+		/* The framework packages before 1.3 read the reason from the end of the message. */
+		snprintf(message, sizeof(message), "Lock \"%s\": its last renewal failed (%s); %s", name, failure, why);
+	} else {
+		snprintf(message, sizeof(message), "Lock \"%s\": %s", name, why != NULL ? why : "this object does not hold it");
+	}
+	throw_lost(message, expired, result);
+}
+
+void php_redislock_throw_lost_set(const rl_lock *locks, int count, const char *why, bool expired, zval *result)
+{
+	char failure[RL_ERROR_MESSAGE_SIZE];
+	char message[LOST_MESSAGE_SIZE];
+
+	for (int i = 0; i < count; i++) {
+		if (rl_lock_renewal_failure(&locks[i], failure, sizeof(failure))) {
+			snprintf(message, sizeof(message), "%s: the last renewal failed (%s)", why, failure);
+			throw_lost(message, expired, result);
+			return;
+		}
+	}
+	throw_lost(why, expired, result);
 }

@@ -13,12 +13,15 @@
  */
 void php_redislock_throw(const rl_client *client, const rl_error *error);
 
-/* Throws LostException with the result of a callback, which stays the caller's. expired: for $leaseExpired. */
-void php_redislock_throw_lost(const char *message, bool expired, zval *result);
-
-/* The same, with the name of the lock before the reason. */
+/*
+ * Throws LostException with the result of a callback, which stays the caller's. The message has the lock's name, the
+ * error of its last renewal if that failed, and why. why NULL: the object does not hold it. expired: for $leaseExpired.
+ */
 void php_redislock_throw_lost_lock(const rl_lock *lock, const rl_client *client, const char *why, bool expired,
 	zval *result);
+
+/* The same for a set, without a name. */
+void php_redislock_throw_lost_set(const rl_lock *locks, int count, const char *why, bool expired, zval *result);
 
 /* The name for a message: printable, and not at any length. */
 void php_redislock_lock_show_name(const rl_lock *lock, const rl_client *client, char *to, size_t size);

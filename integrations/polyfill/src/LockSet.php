@@ -121,6 +121,6 @@ final class LockSet implements MutexSet
 				(fn () => $this->until = 0.0)->call($lock);
 			}
 		}
-		return $wasHeld ? $result : throw self::lostAtReturn($result, $expired);
+		return $wasHeld ? $result : throw $this->lost('the callback returned', $result, $expired);
 	}
 }

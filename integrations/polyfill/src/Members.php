@@ -71,7 +71,7 @@ trait Members
 		if (!$this->isHeld()) {
 			throw $this->isGivenUp
 				? new RedisLockError('RedisLock\LockSet::guard(): this object does not hold its locks')
-				: Exceptions::lost('We no longer owned all of the locks when guard() was called', $this->hasExpired());
+				: $this->lost('guard() was called', null, $this->hasExpired());
 		}
 		$result = $this->callGuarded($callback, $this->fences());
 		try {
@@ -79,7 +79,7 @@ trait Members
 				$this->assertHeld();
 			}
 		} catch (LostException) {
-			throw self::lostAtReturn($result, $this->hasExpired());
+			throw $this->lost('the callback returned', $result, $this->hasExpired());
 		}
 		return $result;
 	}
@@ -109,8 +109,14 @@ trait Members
 		return false;
 	}
 
-	private static function lostAtReturn(mixed $result, bool $expired): LostException
+	private function lost(string $when, mixed $result, bool $expired): LostException
 	{
-		return Exceptions::lost('We no longer owned all of the locks when the callback returned', $expired, $result);
+		$failure = null;
+		foreach ($this->locks as $lock) {
+			// The locks of FakeClient have no such property.
+			$failure ??= (fn (): ?string => get_object_vars($this)['renewalFailure'] ?? null)->call($lock);
+		}
+		$cause = $failure === null ? '' : ": the last renewal failed ($failure)";
+		return Exceptions::lost("We no longer owned all of the locks when $when$cause", $expired, $result);
 	}
 }

@@ -63,7 +63,7 @@ final class FakeLockSet implements MutexSet
 			$wasHeld = $this->isGivenUp || $this->giveBack($hold);
 			$this->isGivenUp = true;
 		}
-		return $wasHeld ? $result : throw self::lostAtReturn($result, false);
+		return $wasHeld ? $result : throw $this->lost('the callback returned', $result, false);
 	}
 
 	private function now(): float

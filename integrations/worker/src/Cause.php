@@ -6,6 +6,7 @@ namespace RedisLock\Worker;
 
 use RedisLock\ConnectionException;
 use RedisLock\FailureException;
+use RedisLock\GuardedMutex;
 use RedisLock\LostException;
 use RedisLock\QuorumException;
 use RedisLock\ServerException;
@@ -63,6 +64,19 @@ final class Cause
 	{
 		// @phpstan-ignore nullCoalesce.property (since 1.3)
 		return $loss->leaseExpired ?? preg_match(self::EXPIRED, $loss->getMessage()) === 1;
+	}
+
+	/** Why a lock is lost, with the error of its last renewal. Ask before the release. null: it is held, or unknown */
+	public static function ofLoss(?object $lock): ?string
+	{
+		try {
+			if ($lock instanceof GuardedMutex && !$lock->isHeld()) {
+				$lock->assertHeld();
+			}
+			return null;
+		} catch (LostException $loss) {
+			return $loss->getMessage();
+		}
 	}
 
 	private static function readsAsStall(FailureException $failure, float $took): bool

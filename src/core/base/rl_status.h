@@ -50,6 +50,9 @@ rl_status rl_error_wrap(rl_error *error, rl_status status, const char *context, 
  */
 rl_status rl_error_set_reply(rl_error *error, const char *where, const char *text, size_t length);
 
+/* A copy of a message, which the caller frees. NULL: the text is NULL, or there is no memory. */
+char *rl_error_copy_text(const char *text);
+
 /* True for the error of a server that has no room for one more client. */
 bool rl_error_is_full(const rl_error *error);
 

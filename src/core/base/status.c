@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* A server or a proxy can send anything, and messages end in logs and terminals. */
@@ -82,6 +83,7 @@ rl_status rl_error_set_reply(rl_error *error, const char *where, const char *tex
 {
 	static const char no_login[] = "ERR Protocol error: unauthenticated ";
 	size_t code_length = 0;
+	char *arguments;
 
 	if (length >= sizeof(no_login) - 1 && memcmp(text, no_login, sizeof(no_login) - 1) == 0) {
 		/*
@@ -92,6 +94,11 @@ rl_status rl_error_set_reply(rl_error *error, const char *where, const char *tex
 		length = strlen(text);
 	}
 	rl_error_set(error, RL_SERVER, "%s: %.*s", where, length > 400 ? 400 : (int) length, text);
+	/* Redis repeats the arguments of a command that it does not know: an owner token, or a password. */
+	arguments = strstr(error->message, ", with args beginning with");
+	if (arguments != NULL) {
+		*arguments = '\0';
+	}
 	while (code_length < length && text[code_length] != ' ' && code_length < sizeof(error->code) - 1) {
 		code_length++;
 	}
@@ -109,6 +116,14 @@ rl_status rl_error_set_reply(rl_error *error, const char *where, const char *tex
 			"+pttl +rpush +set +time +zadd +zcard +zrange +zrem +zremrangebyscore +zscore, on a quorum also +info, on a cluster +asking +cluster|slots, with replicas +wait: see docs/redis-setup.md; ACL LOG on the server names the one that is missing)");
 	}
 	return RL_SERVER;
+}
+
+char *rl_error_copy_text(const char *text)
+{
+	const size_t size = text == NULL ? 0 : strlen(text) + 1;
+	char *copy = size == 0 ? NULL : malloc(size);
+
+	return copy == NULL ? NULL : memcpy(copy, text, size);
 }
 
 bool rl_error_is_full(const rl_error *error)

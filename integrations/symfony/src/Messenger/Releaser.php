@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger;
 
 use Psr\Log\LoggerInterface;
+use RedisLock\Worker\Cause;
 use Throwable;
 
 /**
@@ -37,6 +38,8 @@ final class Releaser
 			return;
 		}
 		$context = $held->logContext + ['hold_ms' => round($held->age() / 1e6, 1)];
+		$reason = Cause::ofLoss($held->mutex);
+		$context += $reason === null ? [] : ['reason' => $reason];
 		try {
 			$released = $held->release($this->confirmRelease);
 		} catch (Throwable $failure) {
@@ -55,7 +58,8 @@ final class Releaser
 			);
 		} else {
 			$this->logger?->warning(
-				'Message {class}: lock "{lock}" was lost before the handler was done, after {hold_ms} ms.',
+				'Message {class}: lock "{lock}" was lost before the handler was done, after {hold_ms} ms.'
+					. ($reason === null ? '' : ' {reason}'),
 				$context,
 			);
 		}

@@ -82,7 +82,11 @@ final class GateTest extends TestCase
 
 	public static function retries(): iterable
 	{
-		$routes = ['at once' => [], 'sync' => [new TransportNamesStamp('now')], 'received' => [new ReceivedStamp('now')]];
+		$routes = [
+			'at once' => [],
+			'sync' => [new TransportNamesStamp('now')],
+			'received' => [new ReceivedStamp('now')],
+		];
 		foreach (array_keys(self::BUSES) as $number => $bus) {
 			foreach ($routes as $route => $stamps) {
 				$lock = $bus === 'named by a middleware' ? [] : [new LockStamp('gate')];
