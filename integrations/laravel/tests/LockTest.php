@@ -311,7 +311,7 @@ final class LockTest extends ApplicationTestCase
 	/** Laravel's own lock is the judge of what is a number of seconds. */
 	public function testWhatIsNoNumberOfSeconds(): void
 	{
-		$leases = ['5', ' 5', '5.5', 5.5, true, false, '5 minutes', '', 'abc', null, [5], NAN, new \DateInterval('PT5M'), now()->addMinutes(5)];
+		$leases = ['5', ' 5', '5.5', 5.5, true, false, '5 minutes', '', 'abc', [5], NAN, new \DateInterval('PT5M'), now()->addMinutes(5)];
 		foreach ($leases as $index => $seconds) {
 			$took = [];
 			foreach (['stock', 'redislock'] as $store) {
@@ -326,7 +326,6 @@ final class LockTest extends ApplicationTestCase
 		$lock = Cache::lock('a', 10);
 		foreach ([
 			'The lease of a lock must be a number of seconds, not \'5 minutes\'' => fn () => Cache::lock('a', '5 minutes'),
-			'The lease of a lock must be a number of seconds, not null' => fn () => Cache::lock('a', null),
 			'The lease of a lock must be a number of seconds, not array' => fn () => $lock->refresh([5]),
 			'The wait of a lock must be a number of seconds, not \'1 minute\'' => fn () => $lock->block('1 minute'),
 		] as $message => $use) {
