@@ -18,6 +18,9 @@ final class ToolProcess
 	private const INVALID = 2;
 	private const BAD_CONFIGURATION = 78;
 
+	private const CONSOLE_OPTIONS = '/^(-[nqe]|-v{1,3}|--(no-interaction|(no-)?ansi|quiet|silent|no-debug|profile)'
+		. '|--(env|verbose)(=.*)?)$/';
+
 	private function __construct(private readonly string $program)
 	{
 	}
@@ -61,13 +64,47 @@ final class ToolProcess
 		foreach ($environment + getenv() as $name => $value) {
 			$variables[] = "$name=$value";
 		}
-		$command = [PHP_BINARY, $this->program, ...array_values($arguments)];
+		[$arguments, $isQuiet] = self::withoutConsoleOptions(array_values($arguments));
+		$command = [PHP_BINARY, $this->program, ...$arguments];
+		$output = $isQuiet ? ['null'] : STDOUT;
 		// @phpstan-ignore argument.type (PHP also takes a list)
-		$process = proc_open($command, [STDIN, STDOUT, STDERR], $pipes, null, $variables);
+		$process = proc_open($command, [STDIN, $output, STDERR], $pipes, null, $variables);
 		// Ctrl-C is meant for the tool, which may have a terminal to restore. It would inherit this if it came before.
 		if (function_exists('pcntl_signal')) {
 			pcntl_signal(SIGINT, SIG_IGN);
 		}
 		return $process === false ? self::INVALID : proc_close($process);
+	}
+
+	/**
+	 * Artisan and bin/console have options of their own. The words of `run` may belong to its command, so they stay.
+	 *
+	 * @param list<string> $words
+	 * @return array{list<string>, bool} those for the tool, and whether the console is to be quiet
+	 */
+	private static function withoutConsoleOptions(array $words): array
+	{
+		$own = $options = [];
+		while ($words !== [] && $words[0] !== '--' && $own !== ['run']) {
+			$word = array_shift($words);
+			// For ls and top, -n is a number.
+			$isCount = $word === '-n' && in_array($own[0] ?? null, ['ls', 'top'], true);
+			if ($isCount || preg_match(self::CONSOLE_OPTIONS, $word) !== 1) {
+				// The value of an option may look like one.
+				array_push($own, $word, ...in_array($word, ['-p', '--prefix'], true) ? array_splice($words, 0, 1) : []);
+			} elseif (in_array($word, ['-e', '--env'], true)) {
+				array_shift($words);
+			} else {
+				$options[] = $word;
+			}
+		}
+		$has = static fn (string $pattern): bool => preg_grep($pattern, $options) !== [];
+		if ($own !== [] && $own !== ['run'] && $has('/ansi$/') && preg_grep('/^--color/', $own) === []) {
+			$own[] = $has('/^--no-ansi$/') ? '--color=never' : '--color=always';
+		}
+		if (($own[0] ?? null) === 'doctor' && $has('/^(-v|--verbose)/')) {
+			$own[] = '--verbose';
+		}
+		return [[...$own, ...$words], $has('/^(-q|--quiet|--silent)$/')];
 	}
 }
