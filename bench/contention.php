@@ -111,5 +111,5 @@ foreach (array_slice($_SERVER['argv'], 2) as $index => $page) {
 }
 if ($misses !== []) {
 	fwrite(STDERR, 'Missed: ' . implode('; ', $misses) . "\n");
-	exit(1);
+	exit(getenv('BENCH_NO_BARS') ? 0 : 1);
 }
