@@ -45,7 +45,7 @@ final class FenceGuard
 
 	private readonly string $table;
 
-	/** Kept, because a new one has to ask MySQL about its session. */
+	/** Kept, because a new one has to ask the database about its session. */
 	private ?FenceTable $rows = null;
 
 	/**
@@ -109,6 +109,7 @@ final class FenceGuard
 	 *
 	 * @throws StaleFenceException if a larger fence has been seen: the lock is lost
 	 * @throws LogicException if a transaction is open: use check() there
+	 * @throws CannotFenceException if a proxy sends reads to a replica that does not get the claim in time
 	 * @throws PDOException if the database could not answer
 	 */
 	public function claim(string $resource, int $fence): void
@@ -124,7 +125,7 @@ final class FenceGuard
 			try {
 				$this->checkInTransaction($pdo, $dialect, $resource, $fence);
 				$dialect->commit($pdo);
-				return;
+				break;
 			} catch (Throwable $problem) {
 				self::rollBackAfter($pdo, $dialect);
 				// There is nothing in this transaction but the check, so it can simply be done again.
@@ -133,6 +134,7 @@ final class FenceGuard
 				}
 			}
 		}
+		$this->rows($pdo)->awaitReplica(IdRow::avoid($resource), $fence);
 	}
 
 	/**
@@ -153,7 +155,7 @@ final class FenceGuard
 		self::validate($resource, $fence);
 		$row = new IdRow($id, $fence);
 		$pdo = ($this->connection)();
-		$rows = $this->rows = $this->rows?->uses($pdo) ? $this->rows : new FenceTable($pdo, $this->table, '');
+		$rows = $this->rows($pdo);
 		return Atomic::run($rows, function () use ($pdo, $rows, $resource, $fence, $row, $callback): bool {
 			$this->checkInTransaction($pdo, Dialect::of($pdo, $this->table), $resource, $fence);
 			$isNew = $rows->insert($row);
@@ -162,6 +164,11 @@ final class FenceGuard
 			}
 			return $isNew;
 		});
+	}
+
+	private function rows(PDO $pdo): FenceTable
+	{
+		return $this->rows = $this->rows?->uses($pdo) ? $this->rows : new FenceTable($pdo, $this->table, '');
 	}
 
 	private function checkInTransaction(PDO $pdo, Dialect $dialect, string $resource, int $fence): void

@@ -1,0 +1,164 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use Closure;
+use PDO;
+use PDOStatement;
+use PHPUnit\Framework\Attributes\TestWith;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Tests\Support\Failures;
+use RedisLock\Pdo\Tests\Support\Job;
+use RedisLock\Pdo\Tests\Support\Pgpool;
+use RedisLock\Pdo\Tests\Support\Server;
+
+/** Behind a proxy that sends reads to a replica. In each test, that lacks the last write of the previous holder. */
+final class ReplicaReadsTest extends TestCase
+{
+	use Failures;
+
+	private const READ = 'SELECT value FROM writes WHERE id = 1';
+
+	private const WRITE = 'UPDATE writes SET value = value + 1 WHERE id = 1';
+
+	private static Pgpool $pool;
+
+	private PDO $primary;
+
+	public static function setUpBeforeClass(): void
+	{
+		self::$pool = new Pgpool();
+		self::$pool->run();
+	}
+
+	public static function tearDownAfterClass(): void
+	{
+		self::$pool->stop();
+	}
+
+	protected function setUp(): void
+	{
+		$this->primary = Server::fresh('pgsql')->connect();
+		self::$pool->pause($this->primary);
+		$this->primary->exec(self::WRITE);
+	}
+
+	protected function tearDown(): void
+	{
+		unset($this->primary);
+		gc_collect_cycles();
+	}
+
+	#[TestWith(['run'])]
+	#[TestWith(['transaction'])]
+	public function testAJobReadsWhatThePreviousHolderWrote(string $how): void
+	{
+		$pdo = self::connectWhileBehind();
+		$this->assertSame(0, $pdo->query(self::READ)->fetchColumn());
+		$this->assertSame(1, (new Job($pdo, 5))->$how(self::READ));
+	}
+
+	public function testSoDoesAHolderAfterTheGuardsClaim(): void
+	{
+		(new FenceGuard($pdo = self::connectWhileBehind()))->claim('a', 5);
+		$this->assertSame(1, $pdo->query(self::READ)->fetchColumn());
+	}
+
+	public function testNoTransactionStaysOpenOnTheReplica(): void
+	{
+		$job = new Job(self::connectWhileBehind(), 5);
+		$open = "SELECT COUNT(*) FROM pg_stat_activity WHERE state LIKE 'idle in transaction%'";
+		$steps = [
+			fn () => $job->transaction(self::WRITE),
+			fn () => $job->transaction(self::READ, self::WRITE),
+			fn () => $job->run(self::WRITE),
+			fn () => $job->run('BEGIN', self::WRITE, 'COMMIT'),
+			fn () => (new FenceGuard($job->pdo))->once('a', 5, 'id', fn () => $job->pdo->exec(self::WRITE)),
+		];
+		foreach ($steps as $number => $step) {
+			$step();
+			$this->assertSame(0, self::$pool->standby->query($open)->fetchColumn(), "step $number");
+		}
+		$this->assertSame(6, $this->primary->query(self::READ)->fetchColumn());
+	}
+
+	public function testAJobIsRefusedAsStaleBeforeTheReplicaKnowsItsSuccessor(): void
+	{
+		$job = new Job(self::connectWhileBehind(), 5);
+		$job->run(self::READ);
+		self::$pool->pause($this->primary);
+		(new FenceGuard($this->primary))->claim('a', 6);
+		$this->assertFails(StaleFenceException::class, '6 has', fn () => $job->run('TRUNCATE writes'));
+		$this->assertFails(StaleFenceException::class, '6 has', fn () => $job->run(self::WRITE));
+		$this->assertFails(StaleFenceException::class, '6 has', fn () => $job->transaction(self::WRITE));
+		$this->assertSame(1, $this->primary->query(self::READ)->fetchColumn());
+	}
+
+	public function testAReplicaThatStaysBehindFailsTheJobButNotItsRetry(): void
+	{
+		$job = new Job(new PDO(self::$pool->dsn), 5);
+		$this->assertFails(CannotFenceException::class, 'more than 5 s behind', fn () => $job->run(self::READ));
+		self::$pool->resume();
+		$this->assertSame(1, (new Job($job->pdo, 6))->run(self::READ));
+	}
+
+	public function testTheDoctorAndOtherSettingsOfTheProxy(): void
+	{
+		$findings = fn () => array_keys(self::findings(new PDO(self::$pool->dsn)));
+		$read = fn () => (new Job(new PDO(self::$pool->dsn), 5))->run(self::READ);
+		$this->assertSame(['warning fence-table-replica'], $findings());
+		try {
+			self::$pool->run("backend_weight0 = 1\nbackend_weight1 = 0");
+			$this->assertSame([['warning fence-table-replica'], 1], [$findings(), $read()]);
+			self::$pool->run('load_balance_mode = off');
+			$this->assertSame([[], 1], [$findings(), $read()]);
+			self::$pool->run("backend_weight0 = 1\nbackend_weight1 = 2\nstatement_level_load_balance = on");
+			$this->assertSame(['problem fence-table-replica'], $findings());
+			// A connection misses the replica once in 3^16. If it asked only once, that would be once in 3.
+			for ($connection = 0; $connection < 15; $connection++) {
+				$this->assertFails(CannotFenceException::class, 'statement_level_load_balance', $read);
+				gc_collect_cycles();
+			}
+		} finally {
+			self::$pool->run();
+		}
+	}
+
+	/** No proxy for MySQL is at hand. A server that is read-only for others answers our question as a replica does. */
+	public function testOnMySql(): void
+	{
+		$pdo = Server::fresh('mysql')->connect();
+		$pdo->exec('SET GLOBAL read_only = ON');
+		try {
+			$this->assertSame(['warning fence-table-replica'], array_keys(self::findings($pdo)));
+			$this->assertSame(1, (new Job($pdo, 5))->transaction(self::WRITE, self::READ));
+		} finally {
+			$pdo->exec('SET GLOBAL read_only = OFF');
+		}
+	}
+
+	/** The replica catches up only when somebody has looked for a claim there twice. */
+	private static function connectWhileBehind(): PDO
+	{
+		return new class (self::$pool->dsn, self::$pool->resume(...)) extends PDO {
+			private int $looks = 0;
+
+			public function __construct(string $dsn, private readonly Closure $resume)
+			{
+				parent::__construct($dsn);
+			}
+
+			public function prepare(string $query, array $options = []): PDOStatement|false
+			{
+				if (preg_match('/^SELECT fence .*\)$/', $query) === 1 && ++$this->looks === 2) {
+					($this->resume)();
+				}
+				return parent::prepare($query, $options);
+			}
+		};
+	}
+}
