@@ -19,7 +19,97 @@ use ReflectionMethod;
 
 require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
 
-/** The details of Laravel that the package relies on, and whose change it would not notice while it runs. */
+/**
+ * The details of Laravel that the package relies on. This class tests those whose change it would not notice.
+ * Their owners do not promise them, so a change must fail a test or throw. Add each new one to this list.
+ * The last entry loses only a convenience.
+ *
+ * Models/Payload, QueuedModels
+ *   A serialized job in data.command, with ModelIdentifiers; restoreModel(), restoreCollection().
+ *   On a change: LogicException for an unknown layout; QueuedModelsTest, RelianceTest.
+ *
+ * JobLabel
+ *   For a job without InteractsWithQueue: stack Job::fire, and data.commandName.
+ *   On a change: BareJobTest.
+ *
+ * Models/Origin
+ *   Wildcard listeners run last; the settings that address a database; stack: dispatchThroughMiddleware.
+ *   On a change: ReloadTest, RelianceTest. Nothing notices a new setting.
+ *
+ * Models/CurrentRows, Merge
+ *   Model::$table, $connection; beforeExecuting() gets the SQL by reference; a pivot's getRelatedKey(); the names of
+ *   model events.
+ *   On a change: ReflectionException; ReloadTest, HarmlessReloadTest, RelianceTest.
+ *
+ * Models/MissingModel
+ *   CallQueuedHandler::call() handles a missing model while it unserializes.
+ *   On a change: ModelNotFoundException.
+ *
+ * Writes/PdoSwitch, ConnectionName
+ *   A connection has at most three PDO objects; the suffixes ::read, ::write, ::direct.
+ *   On a change: RelianceTest; CannotFenceException if it bypasses them.
+ *
+ * Writes/PdoSwitch, FencedWrites, LazyRefresh
+ *   Connection::$pdo, $reconnector, $beforeStartingTransaction; the hook of LazilyRefreshDatabase.
+ *   On a change: ReflectionException; LazyRefreshTest.
+ *
+ * Writes/FencedPdo
+ *   DetectsLostConnections decides on a repeat; a transaction is counted right after its BEGIN.
+ *   On a change: RelianceTest.
+ *
+ * Writes/ExemptTables
+ *   The shape of the queue's and the cache's settings.
+ *   On a change: The fence refuses an overtaken job's release.
+ *
+ * Once/AfterCommit, DirectCall
+ *   After-commit callbacks run in order, and the rest is dropped after an exception; stack, in tests only: the caller
+ *   of handle().
+ *   On a change: OnceUnfinishedTest, OnceDirectCallTest.
+ *
+ * Contention
+ *   release() uses DatabaseJobRecord::$record and RedisJob::$reserved.
+ *   On a change: ReflectionException; ContentionTest.
+ *
+ * Queue/, CallStack::jobMiddleware()
+ *   Job::$released, DatabaseJob::$database, DatabaseQueue::$table; rows are popped by id; the keys :delayed and
+ *   :notify; stack: Pipeline, dispatchThroughMiddleware.
+ *   On a change: ReflectionException; ParkingTest, OutlivingJobTest.
+ *
+ * Unique/QueuedJobs
+ *   getQueueRedisKey(); the keys :delayed and :reserved; drivers' texts for a refusal.
+ *   On a change: RelianceTest. Nothing notices a text that matches wrongly.
+ *
+ * UniqueJobs
+ *   Stack: ensureUniqueJobLockIsReleased, …ViaContext, executeCallbacksForRollback, any Queue; $chainCatchCallbacks,
+ *   $batchId and the command invoke-serialized-closure as signs of how a job was pushed.
+ *   On a change: RelianceTest, UniqueOrphanTest, JobWithoutUniqueLockTest.
+ *
+ * Listeners
+ *   The worker dies after JobTimedOut, unless Worker::$killOnTimeout is false.
+ *   On a change: RelianceTest.
+ *
+ * Loss/SafePoint
+ *   The methods that bear an exception; sendToNotifiable, fireModelEvent, queueHandler, createPayload, bulk,
+ *   $debounceOwner.
+ *   On a change: RelianceTest, for public methods under a wildcard. An unlisted method is never stopped.
+ *
+ * Loss/WorkerProcess, Tasks/EventMutex
+ *   Stack: daemon, runNextJob, call, runCommand; Event::execute.
+ *   On a change: RelianceTest.
+ *
+ * LaravelConnection, ConnectorSettings
+ *   RedisManager::$config, $driver; methods of PhpRedisConnector as signs of a version.
+ *   On a change: PHP's warning, which Laravel throws; RelianceTest.
+ *
+ * Store, Lock
+ *   Stack: attemptOnAllStores; the class that calls release().
+ *   On a change: An outage throws.
+ *
+ * Store, Lock, LiveLocks, Unique/ClearingQueueManager
+ *   Prefixes of lock names; stack: WithoutOverlapping, StartSession, ConcurrencyLimiter, UniqueLock; how queue:clear
+ *   is called.
+ *   On a change: A lock lasts as long as Laravel's own would, or a log line is missing.
+ */
 final class RelianceTest extends TestCase
 {
 	/** Our class => the first major version of Laravel that has it => methods and properties under Illuminate. */

@@ -29,7 +29,69 @@ use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 
 require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
 
-/** The details of Symfony and Doctrine that the package relies on, and what it does without them. */
+/**
+ * The details of Symfony and Doctrine that the package relies on, and what it does without them.
+ * Their owners do not promise them, so a change must fail a test or throw. Add each new one to this list.
+ * The last entry loses only a convenience.
+ *
+ * MiddlewarePass
+ *   The parameter BUS.middleware, before MessengerPass reads it; messenger.senders_locator.
+ *   On a change: LogicException for a message that needs a lock.
+ *
+ * Messenger/Sqs
+ *   The bridge's class names, and AmazonSqsTransport::$handleRetries.
+ *   On a change: Nothing: the tests use a stand-in. Compare it with each new bridge.
+ *
+ * HandlersPass
+ *   The first argument of BUS.messenger.handlers_locator.
+ *   On a change: MisplacedLockTest.
+ *
+ * MiddlewarePass
+ *   The ids and the order of Messenger's middleware.
+ *   On a change: RelianceTest.
+ *
+ * MiddlewarePass, FencedWritesPass
+ *   The id BUS.messenger.handlers_locator.
+ *   On a change: The container does not compile.
+ *
+ * FencedWritesPass
+ *   The parameters doctrine.connections, default_connection, entity_managers; default names of three tables.
+ *   On a change: A fenced message throws; CurrentDataTest for the managers.
+ *
+ * FencedWritesPass, OncePass
+ *   The id of dispatch_after_current_bus; the call setMiddlewares() of doctrine.dbal.NAME_connection.configuration.
+ *   On a change: OnceUnfinishedTest, OnceServiceTest.
+ *
+ * HooksPass, ConnectionsPass
+ *   Classes, ids and first arguments of pools, connections, the HTTP client and transport factories.
+ *   On a change: RelianceTest.
+ *
+ * LockStorePass, DoctrineTransportFactory
+ *   The factories of the lock and semaphore stores; the option check_delayed_interval.
+ *   On a change: Symfony refuses the DSN or the option.
+ *
+ * Checkpoint/SafePoint
+ *   The methods that bear an exception.
+ *   On a change: RelianceTest, for public methods under a wildcard. An unlisted method is never stopped.
+ *
+ * Checkpoint/DbalConnection
+ *   The first word of a savepoint's SQL.
+ *   On a change: RelianceTest.
+ *
+ * Writes/IdentityMap, Entities/Collections
+ *   The ORM's internal removeFromIdentityMap(), registerManaged(), setOriginalEntityProperty(), takeSnapshot(),
+ *   getMapping(); stack: commit, dispatchPostFlushEvent.
+ *   On a change: Error if one is gone; ReloadTest, ReloadHarmTest, CurrentDataTest, ReloadPropertyTest if it does
+ *   something else.
+ *
+ * DbalFence, DbalMiddleware, SchemaListener
+ *   DBAL's internal Driver\PDO\Exception::new(); commit()'s return type and SchemaEditor as signs of a version.
+ *   On a change: Error; the conflict in composer.json.
+ *
+ * TakesInOneStep, TaskLease, FencingLock
+ *   Stack: Lock, Semaphore, Scheduler's Checkpoint, DeduplicateMiddleware, LockableTrait.php.
+ *   On a change: A lock has its plain lease, or a failed release throws.
+ */
 final class RelianceTest extends TestCase
 {
 	public function testTheBundleFindsWhatItHooksInto(): void
