@@ -20,6 +20,10 @@ final class CleanUpCommand extends Command
 	public function handle(): int
 	{
 		foreach (Databases::names((array) $this->option('connection')) as $name) {
+			if (!$this->option('connection') && Databases::awaitsTenant($name)) {
+				$this->warn("$name: skipped, because it exists only inside a tenant. Run this command for each tenant");
+				continue;
+			}
 			$db = DB::connection($name);
 			$cleanUp = new CleanUp($db->getPdo(), Databases::fenceTable($db));
 			$this->line("$name: {$cleanUp->keepDays($this->option('days'))} deleted");
