@@ -43,11 +43,15 @@ final class Transactions
 		}
 	}
 
-	/** A rollback would now undo half of a dispatch, so checkpoints wait for the end of the open transactions. */
-	public static function letFinish(): void
+	/**
+	 * A rollback would now undo half of a dispatch or commit, so checkpoints wait for the end of the open transactions.
+	 *
+	 * @param array<Connection> $connections
+	 */
+	public static function letFinish(array $connections): void
 	{
 		self::$finishing ??= new WeakMap();
-		foreach (DatabaseConnections::open() as $connection) {
+		foreach ($connections as $connection) {
 			if ($connection->transactionLevel() > 0) {
 				self::$finishing[$connection] = true;
 			}

@@ -121,6 +121,11 @@ final class TransactionClaims
 		return $this->checkedEarly !== [];
 	}
 
+	public function shares(Claim $claim): bool
+	{
+		return isset($this->checkedEarly[spl_object_id($claim)]);
+	}
+
 	public function hasLocked(Claim $claim): bool
 	{
 		return isset($this->locked[$claim]);
