@@ -19,7 +19,7 @@
 enum { THREADS = 4, ROUNDS = 50, LOCKS = 8, KEEPERS = 2 };
 
 static const char *dsn;
-static atomic_int told, refused;
+static atomic_int told, refused, explained;
 
 static int64_t hook_now(void *context)
 {
@@ -56,7 +56,8 @@ static void tell(void *context)
 	atomic_fetch_add((atomic_int *) context, 1);
 }
 
-static void take(rl_lock *lock, rl_client *client, long thread, int number)
+/* renewer: the client with whose server the thread renews it. */
+static void take(rl_lock *lock, rl_client *client, const rl_client *renewer, long thread, int number)
 {
 	const rl_listener listener = {.tell = tell, .context = &told};
 	rl_error error;
@@ -65,7 +66,7 @@ static void take(rl_lock *lock, rl_client *client, long thread, int number)
 	snprintf(name, sizeof(name), "%ld-%d", thread, number);
 	rl_lock_init(lock, client->prefix, rl_slice_text(name), 100, &error);
 	if (!rl_keeper_start(client->runtime) || rl_lock_acquire(lock, client, 5000, NULL, &error) != RL_OK
-			|| !rl_keeper_keep(lock, client, rl_runtime_now(client->runtime) + 3600 * (int64_t) RL_US_PER_S, listener)) {
+			|| !rl_keeper_keep(lock, renewer, rl_runtime_now(client->runtime) + 3600 * (int64_t) RL_US_PER_S, listener)) {
 		atomic_fetch_add(&refused, 1);
 		return;
 	}
@@ -77,6 +78,7 @@ static void give_up(rl_lock *lock, rl_client *client, int way)
 	rl_error error;
 
 	rl_lock_is_held(lock, client);
+	atomic_fetch_add(&explained, rl_lock_renewal_failure(lock, error.message, sizeof(error.message)));
 	switch (way) {
 		case 0:
 			rl_lock_abandon(lock, client);
@@ -112,12 +114,16 @@ static void *work(void *number)
 	rl_error error;
 	rl_endpoint *server = rl_endpoint_parse(dsn, strlen(dsn), &error);
 	rl_client *client = rl_client_new(&settings, rl_slice_text("races:"), &server, 1);
+	char missing_dsn[512];
+	const int missing_length = snprintf(missing_dsn, sizeof(missing_dsn), "%s.missing", dsn);
+	rl_endpoint *missing = rl_endpoint_parse(missing_dsn, (size_t) missing_length, &error);
+	rl_client *failing = rl_client_new(&settings, rl_slice_text("races:"), &missing, 1);
 
 	for (int round = 0; round < ROUNDS; round++) {
 		rl_lock locks[LOCKS];
 
 		for (int i = 0; i < LOCKS; i++) {
-			take(&locks[i], client, (long) (intptr_t) number, i);
+			take(&locks[i], client, i % 4 == 0 ? failing : client, (long) (intptr_t) number, i);
 		}
 		usleep((useconds_t) (rand_r(&seed) % 60000));
 		for (int i = 0; i < LOCKS; i++) {
@@ -125,6 +131,8 @@ static void *work(void *number)
 		}
 	}
 	rl_keeper_hush();
+	rl_client_release(failing);
+	rl_endpoint_release(missing);
 	rl_client_release(client);
 	rl_endpoint_release(server);
 	rl_pool_free(runtime.connections);
@@ -149,5 +157,5 @@ int main(int count, char **arguments)
 		rl_keeper_stop();
 	}
 	printf("%d locks, %d of them not granted, listeners called %d times\n", KEEPERS * THREADS * ROUNDS * LOCKS, refused, told);
-	return refused > 0;
+	return refused > 0 || explained == 0;
 }
