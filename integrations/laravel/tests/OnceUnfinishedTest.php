@@ -19,6 +19,7 @@ use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Once;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+use RedisLock\Laravel\Tests\Support\LogLines;
 
 /** An id that commits although its work is not done: the next attempt fails, and says why. */
 final class OnceUnfinishedTest extends DatabaseTestCase
@@ -169,6 +170,21 @@ final class OnceUnfinishedTest extends DatabaseTestCase
 		$this->assertSame(4, $this->database->committed());
 		$triesAgain = static fn ($job) => [$skips(), $job->attempts() === 1 ? $job->release() : null];
 		$this->assertFailsWith('release()', 2, $this->work($triesAgain));
+	}
+
+	public function testAMarkBeforeTheLastCallIsAWarningUnlessTheJobWorksInPages(): void
+	{
+		$this->prepare('sqlite', 'redis');
+		$log = new LogLines();
+		$handle = static function (ScriptedJob $job): void {
+			if (!Fenced::once('page', static fn () => $job->release())) {
+				Fenced::once('lost', static fn () => DB::afterCommit(static fn () => throw new DomainException()));
+				Fenced::once('last', self::write(...));
+			}
+		};
+		$this->assertSame([[3, []], 1], [$this->work($handle), $this->database->committed()]);
+		$this->assertCount(1, $warnings = preg_grep('/^warning/', $log->take()));
+		$this->assertStringMatchesFormat('warning lost: %sits after-commit work threw%s', reset($warnings));
 	}
 
 	public function testTheFailureIsRecorded(): void

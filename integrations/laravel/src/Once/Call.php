@@ -83,7 +83,7 @@ final class Call
 			$end();
 		}
 		if (!$hasRun) {
-			Warnings::logSkip($id);
+			Warnings::logSkip($id, $call->mark);
 		}
 		LastCall::record($claim, $id, $call->mark);
 		return $hasRun;

@@ -13,6 +13,7 @@ use RedisLock\Pdo\Writes\Once;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\Statement;
 use RedisLock\Pdo\Writes\StatementKind;
+use RedisLock\Pdo\Writes\Unfinished;
 
 /**
  * Logs what a callback does outside of its transaction. A failure in here never changes the outcome of once().
@@ -64,9 +65,13 @@ final class Warnings
 		});
 	}
 
-	public static function logSkip(string $id): void
+	public static function logSkip(string $id, ?Unfinished $mark): void
 	{
 		rescue(static fn () => Log::info(Once::SKIPPED, ['id' => $id]), report: false);
+		// Only a job's last call fails it. One that works in pages skips the marks of release() by design.
+		if ($mark !== null && $mark !== Unfinished::Released) {
+			rescue(static fn () => Log::warning($mark->exception($id)->getMessage(), ['id' => $id]), report: false);
+		}
 	}
 
 	public function watch(callable $callback): void
