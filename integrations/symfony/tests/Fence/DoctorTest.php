@@ -7,7 +7,7 @@ namespace RedisLock\Symfony\Tests\Fence;
 use PHPUnit\Framework\Attributes\Group;
 
 /** What `bin/console redislock doctor` finds in the application's code. */
-#[Group('fence')]
+#[Group('fence'), Group('with-the-extension')]
 final class DoctorTest extends FenceTestCase
 {
 	public function testAMissingTableIsAProblemIfTheCodeNeedsIt(): void
