@@ -74,15 +74,14 @@ for ($round = 0; $round < $rounds; $round++) {
 $all = static fn (string $jobs, string $form, string $what): array =>
 	array_column($results[$jobs][$form] ?? [], $what);
 $seconds = static fn (string $jobs, string $form): float => median($all($jobs, $form, 'seconds'));
-$ratio = static fn (string $jobs, string $form): float =>
-	median(array_map(fdiv(...), $all($jobs, $form, 'seconds'), $all($jobs, 'old', 'seconds')));
+$ratio = static fn (string $jobs, string $form): float => $seconds($jobs, $form) / $seconds($jobs, 'old');
 $rows = [];
 foreach (array_keys(TITLES) as $form) {
 	$count = static fn (string $jobs, string $what): string => number_format(median($all($jobs, $form, $what)));
 	$time = static fn (string $jobs, int $total): string => match (true) {
 		$all($jobs, $form, 'done')[0] < $total => $count($jobs, 'done') . " after {$seconds($jobs, $form)} s",
 		$form === 'delayed' => sprintf('%.1f s', $seconds($jobs, $form)),
-		default => sprintf('%.1f s (%.2f ×)', $seconds($jobs, $form), $ratio($jobs, $form)),
+		default => sprintf('%.2f s (%.2f ×)', $seconds($jobs, $form), $ratio($jobs, $form)),
 	};
 	$wait = static fn (string $jobs): string => sprintf('%.1f s', $seconds($jobs, $form));
 	$rows['60 jobs of 100 ms for one lock: all are done'][] = $time('hot contended', 60);
