@@ -12,41 +12,27 @@ use RedisLock\Tests\Transactions\Frontends\Frontend;
 use RedisLock\Tests\Transactions\Frontends\PlainPdo;
 use Throwable;
 
-/** Runs a program once, and notes what the program itself can know. Checks compares that with the database. */
+/** Runs the steps of a program once, and notes in an Outcome what it sees. */
 final class Execution
 {
-	/** Neither the job nor its caller has thrown. */
-	public bool $hasSucceeded = true;
+	private const ENDED_BY_MYSQL = '/Deadlock found|gone away|Lost connection|was killed/';
 
-	/** The job has begun, so a later fence is larger than its own. */
-	public bool $hasBegun = false;
+	private const LOST_COUNT = '/SAVEPOINT \w+ does not exist|no active transaction/i';
 
-	/** @var list<string> each exception that the program has met, with its causes, as "Class: message" */
-	public array $problems = [];
+	private readonly Transactions $transactions;
 
-	/** @var list<Call> */
-	public array $calls = [];
-
-	/** @var list<string> the ids that the rival has committed */
-	public array $rivalsIds = [];
-
-	/** @var list<bool> for each time that the rival came, whether it got its rows */
-	public array $rivalsLuck = [];
-
-	/** @var array<string, true> the unusual things that have happened, by name */
-	public array $events = [];
-
-	/** @var list<array{marks: list<string>, calls: list<Call>}> what each open transaction would commit */
-	private array $transactions = [];
-
-	/** @var list<Call> those whose callbacks are running */
+	/** @var array<int, Call> those whose callbacks are running, by the depth of their transactions */
 	private array $running = [];
 
-	/** The manual tells the caller of once() to let the exception pass, up to the outermost transaction. */
-	private bool $mustRollBack = false;
+	private int $marksBeforeTransaction = 0;
 
-	/** The open transaction has gone on after a database error, so its commit may be a rollback. */
-	private bool $isInDoubt = false;
+	private bool $isInCallersTransaction = false;
+
+	/** Inside the last transaction. */
+	private bool $hasSwitchedSchema = false;
+
+	/** A deadlock or a kill has come inside a transaction of the framework. */
+	private bool $mayLoseCount = false;
 
 	/**
 	 * @param bool $usesRedisLock false: the control, which takes no lock, and keeps its ids in a table of its own
@@ -56,9 +42,11 @@ final class Execution
 		private readonly Frontend $frontend,
 		private readonly Database $database,
 		private readonly Trace $trace,
+		private readonly Outcome $outcome,
 		private readonly bool $usesRedisLock,
-		private readonly string $attempt = 'w',
+		private readonly string $attempt,
 	) {
+		$this->transactions = new Transactions();
 	}
 
 	/** @param list<Step> $program */
@@ -68,13 +56,8 @@ final class Execution
 			$this->steps($program);
 		} catch (Throwable $problem) {
 			$this->note($problem);
-			$this->hasSucceeded = false;
+			$this->outcome->hasSucceeded = false;
 		}
-	}
-
-	public function hasMet(string $pattern): bool
-	{
-		return preg_grep($pattern, $this->problems) !== [];
 	}
 
 	/** @param list<Step> $steps */
@@ -89,81 +72,95 @@ final class Execution
 
 	private function step(Step $step, Closure $body): void
 	{
-		$counters = $this->database->counters();
 		match ($step->kind) {
 			'job' => $this->job($body),
+			'request' => $body(),
 			'write' => $this->write($step, isPrepared: true),
 			'rawWrite' => $this->write($step, isPrepared: false),
 			'read' => $this->frontend->read('SELECT COUNT(*) FROM marks'),
 			'throw' => throw new DomainException('The job has thrown'),
-			'error' => $this->frontend->write("INSERT INTO $counters VALUES (100, 0), (1, 0)"),
+			'error' => $this->frontend->write("INSERT INTO {$this->database->counters()} VALUES (0, 0)"),
 			'lockTimeout' => $this->lockTimeout(),
 			'deadlock' => $this->deadlock(),
 			'kill' => $this->kill(),
 			'reconnect' => $this->reconnect(),
 			'try' => $this->catch($body),
-			'transaction' => $this->transaction($this->frontend->transaction(...), $body),
-			'fencedTransaction' => $this->transaction($this->frontend->fencedTransaction(...), $body),
-			'rolledBack' => $this->rolledBack($body),
+			'transaction' => $this->transaction(fn () => $this->frontend->transaction($body)),
+			'fencedTransaction' => $this->fencedTransaction($body),
+			'rolledBack' => $this->transaction(fn () => $this->beginAndRollBack($body)),
 			'readOnly' => $this->readOnly($body),
-			'asRole' => $this->asRole($body),
-			'inTenant' => $this->between($this->database::ENTER_TENANT, $body, $this->database::LEAVE_TENANT),
+			'thenReadOnly' => $this->isInTransaction() ? $this->frontend->set('SET TRANSACTION READ ONLY') : null,
+			'asRole' => $this->asRole($step, $body),
+			'inTenant' => $this->inTenant($body),
 			'once' => $this->once($step->id, $body),
 			'contestedOnce' => $this->contestedOnce($step->id),
 			'rivalRecords' => $this->rivalRecords($step->id),
-			'commit' => $this->misuse($this->frontend->commit(...)),
-			'restart' => $this->misuse($this->restart(...)),
+			'commit' => $this->endTransactionOfOnce($this->frontend->commit(...)),
+			'restart' => $this->endTransactionOfOnce($this->restart(...)),
 		};
 	}
 
 	private function job(Closure $body): void
 	{
-		$this->hasBegun = true;
+		$this->outcome->hasBegun = true;
+		$this->isInCallersTransaction = $this->isInTransaction();
+		$this->outcome->mayHaveLockedFence = $this->isInCallersTransaction || $this->frontend instanceof PlainPdo;
 		try {
-			$this->frontend->job($body, $this->usesRedisLock);
+			// A refusal takes the place of the job's own exception, so that is noted before.
+			$this->frontend->job(fn () => $this->noting($body), $this->usesRedisLock);
 		} catch (Throwable $problem) {
-			$this->hasSucceeded = false;
+			$this->outcome->hasSucceeded = false;
 			throw $problem;
 		}
 	}
 
 	private function write(Step $step, bool $isPrepared): void
 	{
-		$mark = $this->attempt . $step->number;
+		$mark = $this->outcome->tried[] = $this->attempt . $step->number;
 		foreach ($this->running as $call) {
 			$call->tried[] = $mark;
 		}
 		$this->frontend->write("INSERT INTO marks VALUES ('$mark')", $isPrepared);
-		$this->keep([$mark], []);
+		$this->transactions->add($mark);
 	}
 
 	private function lockTimeout(): void
 	{
 		$this->database->whileRivalHoldsRow(function (bool $holds): void {
-			$this->rivalsLuck[] = $holds;
+			$this->outcome->rivalsLuck[] = $holds;
 			$this->frontend->write("UPDATE {$this->database->counters()} SET n = 0 WHERE id = 3");
 		});
 	}
 
 	private function deadlock(): void
 	{
-		if ($this->transactions !== []) {
+		if ($this->isInTransaction()) {
 			$this->frontend->write("UPDATE {$this->database->counters()} SET n = n + 1 WHERE id = 1");
+			$this->losesTransaction();
 			$this->database->deadlock($this->frontend->write(...));
 		}
 	}
 
 	private function kill(): void
 	{
-		$this->events['kill'] = true;
+		$this->outcome->wasKilled = true;
+		$this->losesTransaction();
 		$this->database->kill();
+	}
+
+	/** Where the outermost transaction is that of once(), redislock has to put the framework's count right. */
+	private function losesTransaction(): void
+	{
+		if ($this->isInTransaction() && !($this->usesRedisLock && isset($this->running[1]))) {
+			$this->mayLoseCount = true;
+		}
 	}
 
 	private function reconnect(): void
 	{
-		if ($this->transactions === []) {
+		if (!$this->isInTransaction()) {
 			$this->frontend->reconnect();
-		} elseif (!$this->frontend instanceof PlainPdo) {
+		} elseif ($this->running !== [] && !$this->frontend instanceof PlainPdo) {
 			$this->misuse($this->frontend->reconnect(...));
 		}
 	}
@@ -174,90 +171,81 @@ final class Execution
 			$body();
 		} catch (Throwable $problem) {
 			// Only the frameworks fail a job that has swallowed its refusal.
-			if ($this->mustRollBack || ($this->frontend instanceof PlainPdo && $problem instanceof StaleFenceException)) {
+			$isPlainRefusal = $this->frontend instanceof PlainPdo && $problem instanceof StaleFenceException;
+			if ($this->transactions->mustRollBack || $isPlainRefusal) {
 				throw $problem;
 			}
-			$this->note($problem);
-			if ($this->transactions !== [] && !self::isOwn($problem)) {
-				$this->isInDoubt = true;
-				$this->events['swallowed'] = true;
+			$text = $this->note($problem);
+			if ($this->isInTransaction() && (preg_match(self::ENDED_BY_MYSQL, $text) || $this->database->isAborted())) {
+				$this->transactions->isLost = true;
+				$this->excuse(Excuse::WentOn);
 			}
 		}
 	}
 
-	/**
-	 * @param Closure(Closure): mixed $run runs its argument in a transaction
-	 * @return list<string> the marks that the body has written and has not rolled back
-	 */
-	private function transaction(Closure $run, Closure $body): array
+	/** @return list<string> as Transactions::run() */
+	private function transaction(Closure $transaction): array
 	{
-		$this->transactions[] = ['marks' => [], 'calls' => []];
+		if (!$this->isInTransaction()) {
+			$this->marksBeforeTransaction = count($this->outcome->tried);
+			$this->hasSwitchedSchema = false;
+		}
+		return $this->transactions->run($transaction);
+	}
+
+	private function fencedTransaction(Closure $body): void
+	{
+		$this->outcome->mayHaveLockedFence = true;
+		$this->transaction(fn () => $this->frontend->fencedTransaction($body));
+	}
+
+	private function beginAndRollBack(Closure $body): void
+	{
+		$this->frontend->begin();
 		try {
-			$run($body);
-			$isInDoubt = $this->isInDoubt;
+			$body();
 		} finally {
-			['marks' => $marks, 'calls' => $calls] = array_pop($this->transactions);
-			if ($this->transactions === []) {
-				$this->mustRollBack = $this->isInDoubt = false;
-			}
+			$this->frontend->rollBack();
 		}
-		$this->keep($marks, $isInDoubt ? [] : $calls);
-		return $marks;
-	}
-
-	/**
-	 * @param list<string> $marks
-	 * @param list<Call> $calls
-	 */
-	private function keep(array $marks, array $calls): void
-	{
-		$innermost = array_key_last($this->transactions);
-		if ($innermost !== null) {
-			array_push($this->transactions[$innermost]['marks'], ...$marks);
-			array_push($this->transactions[$innermost]['calls'], ...$calls);
-			return;
-		}
-		foreach ($calls as $call) {
-			$call->isPromised = true;
-		}
-	}
-
-	private function rolledBack(Closure $body): void
-	{
-		$this->transaction(function (Closure $body): void {
-			$this->frontend->begin();
-			try {
-				$body();
-			} finally {
-				$this->frontend->rollBack();
-			}
-			$this->transactions[array_key_last($this->transactions)] = ['marks' => [], 'calls' => []];
-		}, $body);
+		$this->transactions->rolledBack();
 	}
 
 	private function readOnly(Closure $body): void
 	{
-		$this->events['readOnly'] = true;
 		$declare = fn () => $this->frontend->set('SET TRANSACTION READ ONLY');
 		if ($this->database->driver === 'pgsql') {
-			$this->transaction($this->frontend->transaction(...), static function () use ($declare, $body): void {
+			$this->transaction(fn () => $this->frontend->transaction(static function () use ($declare, $body): void {
 				$declare();
 				$body();
-			});
-		} elseif ($this->transactions === [] && !$this->frontend instanceof PlainPdo) {
+			}));
+		} elseif (!$this->isInTransaction() && !$this->frontend instanceof PlainPdo) {
 			// MySQL takes it only before the transaction, and FenceGuard::check() is a write.
 			$declare();
-			$this->transaction($this->frontend->transaction(...), $body);
+			$this->transaction(fn () => $this->frontend->transaction($body));
 		}
 	}
 
-	/** On PostgreSQL, the clerk has no right to the fence table. FenceGuard needs that right. */
-	private function asRole(Closure $body): void
+	/** On PostgreSQL, the clerk has no rights to the fence table. FenceGuard needs them, and so does a new claim. */
+	private function asRole(Step $step, Closure $body): void
 	{
-		$this->events['role'] = true;
-		$role = $this->frontend instanceof PlainPdo ? 'manager' : 'clerk';
-		$local = $this->database->driver === 'pgsql' && $this->transactions !== [] ? 'LOCAL ' : '';
+		$role = $this->frontend instanceof PlainPdo || str_contains((string) $step, 'inTenant') ? 'manager' : 'clerk';
+		$local = $this->database->driver === 'pgsql' && $this->isInTransaction() ? 'LOCAL ' : '';
 		$this->between("SET {$local}ROLE $role", $body, $this->database::LEAVE_ROLE);
+	}
+
+	private function inTenant(Closure $body): void
+	{
+		$this->hasSwitchedSchema = $this->isInTransaction();
+		$isInOnce = $this->running !== [];
+		$before = count($this->outcome->problems);
+		try {
+			$this->noting(fn () => $this->between($this->database::ENTER_TENANT, $body, $this->database::LEAVE_TENANT));
+		} finally {
+			$problems = array_slice($this->outcome->problems, $before);
+			if ($isInOnce && preg_grep('/NotInTransactionException/', $problems) !== []) {
+				$this->excuse(Excuse::OtherSchema);
+			}
+		}
 	}
 
 	private function between(string $enter, Closure $body, string $leave): void
@@ -272,36 +260,40 @@ final class Execution
 
 	private function once(string $id, Closure $body): void
 	{
-		$call = $this->calls[] = new Call($id);
-		$run = function (Closure $callback) use ($call): void {
-			$call->result = $this->usesRedisLock
-				? $this->frontend->once($call->id, $callback)
-				: $this->onceByHand($call->id, $callback);
+		$call = $this->outcome->calls[] = new Call($id);
+		$callback = static function () use ($call, $body): void {
+			$call->hasRun = true;
+			$body();
 		};
-		$this->running[] = $call;
+		$once = $this->usesRedisLock ? $this->frontend->once(...) : $this->onceByHand(...);
+		$this->running[$this->transactions->depth() + 1] = $call;
 		try {
-			$call->kept = $this->transaction($run, static function () use ($call, $body): void {
-				$call->hasRun = true;
-				$body();
-			});
+			$call->kept = $this->transaction(static fn () => $call->result = $once($id, $callback));
 		} catch (Throwable $problem) {
-			if ($this->transactions !== [] && ($call->isMisused || $problem instanceof NotInTransactionException)) {
-				$this->mustRollBack = true;
+			if ($this->isInTransaction() && ($call->isMisused || $problem instanceof NotInTransactionException)) {
+				$this->transactions->mustRollBack = true;
 			}
 			throw $problem;
 		} finally {
 			array_pop($this->running);
 		}
 		$this->trace->add("once($id): " . json_encode($call->result));
-		$this->keep([], $call->result ? [$call] : []);
+		if ($call->result) {
+			$this->transactions->add($call);
+		}
 	}
 
 	private function onceByHand(string $id, Closure $callback): bool
 	{
 		$this->frontend->transaction(function () use ($id, $callback, &$isNew): void {
-			$isNew = $this->frontend->write($this->database->insertUnlessPresent('done', "'$id'")) === 1;
-			if ($isNew) {
-				$callback();
+			try {
+				$isNew = $this->frontend->write($this->database->insertUnlessPresent('done', "'$id'")) === 1;
+				if ($isNew) {
+					$callback();
+				}
+			} catch (Throwable $problem) {
+				$this->frontend->emptySavepoint();
+				throw $problem;
 			}
 		});
 		return $isNew;
@@ -311,27 +303,32 @@ final class Execution
 	private function contestedOnce(string $id): void
 	{
 		$this->database->whileRivalHoldsId($id, function (bool $holds) use ($id): void {
-			$this->rivalsLuck[] = $holds;
+			$this->outcome->rivalsLuck[] = $holds;
 			$this->once($id, static fn () => null);
 		});
 	}
 
 	private function rivalRecords(string $id): void
 	{
-		$hasRecorded = $this->rivalsLuck[] = $this->database->rivalRecords($id);
+		$hasRecorded = $this->outcome->rivalsLuck[] = $this->database->rivalRecords($id);
 		if ($hasRecorded) {
-			$this->rivalsIds[] = $id;
+			$this->outcome->rivalsIds[] = $id;
 		}
 	}
 
-	/** Does what a callback of once() must not do. It does nothing anywhere else. */
+	/** It does nothing unless the innermost transaction is that of once(). */
+	private function endTransactionOfOnce(Closure $end): void
+	{
+		if (isset($this->running[$this->transactions->depth()])) {
+			$this->misuse($end);
+		}
+	}
+
 	private function misuse(Closure $step): void
 	{
-		if ($this->running !== []) {
-			$this->events['misuse'] = true;
-			end($this->running)->isMisused = true;
-			$step();
-		}
+		end($this->running)->isMisused = true;
+		$this->excuse(Excuse::Misuse);
+		$step();
 	}
 
 	/** Rolls back and begins again. In between, the rival takes the id. */
@@ -342,16 +339,43 @@ final class Execution
 		$this->frontend->begin();
 	}
 
-	private function note(Throwable $problem): void
+	private function isInTransaction(): bool
 	{
-		for (; $problem !== null; $problem = $problem->getPrevious()) {
-			$this->problems[] = $problem::class . ": {$problem->getMessage()}";
-			$this->trace->add('! ' . end($this->problems));
+		return $this->transactions->depth() > 0;
+	}
+
+	private function excuse(Excuse $excuse): void
+	{
+		$this->outcome->excuses[$excuse->name] ??= $this->marksBeforeTransaction;
+	}
+
+	private function noting(Closure $work): void
+	{
+		try {
+			$work();
+		} catch (Throwable $problem) {
+			$this->note($problem);
+			throw $problem;
 		}
 	}
 
-	private static function isOwn(Throwable $problem): bool
+	/** @return string the messages of the problem and its causes */
+	private function note(Throwable $problem): string
 	{
-		return $problem instanceof DomainException;
+		for ($text = ''; $problem !== null; $problem = $problem->getPrevious()) {
+			$line = $this->outcome->problems[] = $problem::class . ": {$problem->getMessage()}";
+			$this->trace->add("! $line");
+			$text .= "$line\n";
+		}
+		if ($this->mayLoseCount && preg_match(self::LOST_COUNT, $text) === 1) {
+			$this->excuse(Excuse::LostCount);
+		}
+		$isReadOnly = str_contains($text, '[25006]');
+		$hasNoClaim = ($this->hasSwitchedSchema && ($isReadOnly || str_contains($text, 'has lost the claim')))
+			|| ($this->isInCallersTransaction && $isReadOnly);
+		if ($this->usesRedisLock && $hasNoClaim) {
+			$this->excuse(Excuse::NoClaim);
+		}
+		return $text;
 	}
 }

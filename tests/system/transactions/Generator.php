@@ -12,7 +12,8 @@ final class Generator
 	/** Each kind with its weight. */
 	private const LEAVES = [
 		'write' => 16, 'rawWrite' => 4, 'read' => 5, 'throw' => 2, 'error' => 2, 'lockTimeout' => 2, 'deadlock' => 3,
-		'kill' => 1, 'reconnect' => 1, 'rivalRecords' => 1, 'contestedOnce' => 1, 'commit' => 1, 'restart' => 2,
+		'kill' => 3, 'reconnect' => 3, 'rivalRecords' => 1, 'contestedOnce' => 1, 'commit' => 2, 'restart' => 3,
+		'thenReadOnly' => 3,
 	];
 
 	private const BLOCKS = [
@@ -20,35 +21,70 @@ final class Generator
 		'readOnly' => 2, 'asRole' => 2, 'inTenant' => 2,
 	];
 
+	/** For the other kinds it is 60. A new connection costs as much as a whole program. */
+	private const PERCENT_OF_PROGRAMS = [
+		'write' => 100, 'transaction' => 100, 'once' => 80, 'kill' => 15, 'reconnect' => 10,
+	];
+
+	private const TRANSACTIONS = ['caller', 'transaction', 'fencedTransaction', 'rolledBack', 'once', 'readOnly'];
+
+	private const AROUND_SAVEPOINTS = ['write', 'read', 'thenReadOnly', 'rolledBack', 'readOnly', 'asRole', 'inTenant'];
+
 	private const WITH_ID = ['once', 'contestedOnce', 'rivalRecords'];
 
-	private const MAX_DEPTH = 4;
+	/** By depth. */
+	private const PERCENT_OF_BLOCKS = [1 => 70, 2 => 45, 3 => 25, 4 => 15];
 
 	private readonly Randomizer $random;
 
 	private int $number = 0;
 
-	/** @param list<string> $without the kinds that the database or the front end lacks */
-	public function __construct(int $seed, private array $without)
+	/** @var list<string> the kinds that this program does not have */
+	private array $without;
+
+	/** @param list<string> $lacking the kinds that the database or the front end lacks */
+	public function __construct(int $seed, private readonly array $lacking)
 	{
+		$this->without = $lacking;
 		$this->random = new Randomizer(new Mt19937($seed));
 		// A program that has only some of the kinds goes deeper into those.
 		foreach (array_keys(self::LEAVES + self::BLOCKS) as $kind) {
-			if ($this->random->getInt(1, 3) === 1 && !in_array($kind, ['write', 'transaction'], true)) {
+			if ($this->random->getInt(1, 100) > (self::PERCENT_OF_PROGRAMS[$kind] ?? 60)) {
 				$this->without[] = $kind;
 			}
 		}
 	}
 
-	/** @return list<Step> a job, in one program of five inside its caller's transaction */
+	/** @return list<Step> mostly a job, which may run in its caller's transaction */
 	public function program(): array
 	{
-		$job = $this->block('job', $this->steps(['job']));
-		return [match ($this->random->getInt(1, 10)) {
-			1 => $this->block('transaction', [$job]),
-			2 => $this->block('transaction', [$this->block('try', [$job])]),
-			default => $job,
-		}];
+		$form = $this->random->getInt(1, 8);
+		if ($form === 1 && !in_array('request', $this->without, true)) {
+			$once = new Step('once', ++$this->number, $this->steps(['request', 'once']), 'a');
+			return [$this->block('request', [$this->block('try', [$once]), ...$this->steps(['request'])])];
+		}
+		if ($form === 2 || $form === 3) {
+			$job = $this->block('job', $this->steps(['caller']));
+			return [$this->block('transaction', [$form === 2 ? $job : $this->block('try', [$job])])];
+		}
+		return [$form === 4 ? $this->savepoints() : $this->block('job', $this->steps(['job']))];
+	}
+
+	/** A rollback to a savepoint can free the rows of a claim or an early check. Chance seldom gets there. */
+	private function savepoints(): Step
+	{
+		$others = array_diff(array_keys(self::LEAVES + self::BLOCKS), self::AROUND_SAVEPOINTS);
+		$this->without = [...$this->lacking, ...$others];
+		$before = $this->random->getInt(1, 4) === 1 ? [] : [new Step('write', ++$this->number)];
+		$around = ['job', 'transaction'];
+		if ($before !== [] && !in_array('thenReadOnly', $this->lacking, true) && $this->random->getInt(1, 4) === 1) {
+			$before[] = new Step('thenReadOnly', ++$this->number);
+			$around[0] = 'readOnly';
+		}
+		$undone = $this->block('rolledBack', $this->steps([...$around, 'rolledBack']));
+		$steps = [...$before, $undone, ...$this->steps($around)];
+		[$outer, $inner] = $before === [] ? ['transaction', 'job'] : ['job', 'transaction'];
+		return $this->block($outer, [$this->block($inner, $steps)]);
 	}
 
 	/**
@@ -59,12 +95,16 @@ final class Generator
 	{
 		$steps = [];
 		for ($count = $this->random->getInt(1, 3); $count > 0; $count--) {
-			$isBlock = $this->random->getInt(1, self::MAX_DEPTH + 1) > count($around);
+			$isBlock = $this->random->getInt(1, 100) <= (self::PERCENT_OF_BLOCKS[count($around)] ?? 0);
 			$kind = $this->pick($isBlock ? self::BLOCKS : self::LEAVES, $around);
 			$id = in_array($kind, self::WITH_ID, true) ? 'abc'[$this->random->getInt(0, 2)] : '';
 			$step = new Step($kind, ++$this->number, $isBlock ? $this->steps([...$around, $kind]) : null, $id);
+			if ($kind === 'thenReadOnly') {
+				// In the place of the outermost block, so that the depth stays.
+				$around[0] = 'readOnly';
+			}
 			// Without this, few programs would get past their first error.
-			$fails = in_array($kind, ['error', 'lockTimeout', 'deadlock', 'contestedOnce', 'readOnly'], true);
+			$fails = in_array($kind, ['error', 'lockTimeout', 'deadlock', 'contestedOnce'], true);
 			$steps[] = $fails && $this->random->getInt(0, 1) === 1 ? $this->block('try', [$step]) : $step;
 		}
 		return $steps;
@@ -88,6 +128,14 @@ final class Generator
 			// These blocks end by returning to the default, so they do not nest.
 			...array_intersect($around, ['asRole', 'inTenant']),
 		];
+		if (array_intersect($around, self::TRANSACTIONS) === []) {
+			array_push($without, 'deadlock', 'thenReadOnly');
+		}
+		if (in_array('readOnly', $around, true) && $this->random->getInt(1, 4) > 1) {
+			// Most of what follows READ ONLY should be able to succeed.
+			$weights = array_intersect_key($weights, ['read' => 0, 'transaction' => 0, 'rolledBack' => 0]);
+			$without = [];
+		}
 		$lots = [];
 		foreach (array_diff_key($weights, array_flip($without)) as $kind => $weight) {
 			array_push($lots, ...array_fill(0, $weight, $kind));

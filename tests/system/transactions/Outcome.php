@@ -3,10 +3,39 @@ declare(strict_types=1);
 
 namespace RedisLock\Tests\Transactions;
 
-/** One execution, with what the observer has seen of it. */
+/** What one run of a program has seen from the inside, and what the observer has seen in the database. */
 final class Outcome
 {
-	/** How many calls the worker has made on PDO. The successor can come before each. */
+	/** Neither the job nor its caller has thrown. */
+	public bool $hasSucceeded = true;
+
+	/** @var list<string> each exception that the program has met, and each of its causes, as "Class: message" */
+	public array $problems = [];
+
+	/** @var list<string> the marks of the writes that it has come to, in their order */
+	public array $tried = [];
+
+	/** @var list<Call> */
+	public array $calls = [];
+
+	/** @var array<string, int> by the name of each Excuse: the number of marks tried before its transaction */
+	public array $excuses = [];
+
+	/** @var list<string> the ids that the rival has committed */
+	public array $rivalsIds = [];
+
+	/** @var list<bool> for each time that the rival came, whether it got its rows */
+	public array $rivalsLuck = [];
+
+	/** The job has its fence, so a successor's is larger. */
+	public bool $hasBegun = false;
+
+	/** The job has claimed inside a transaction, which keeps the fence's row locked until its end. */
+	public bool $mayHaveLockedFence = false;
+
+	public bool $wasKilled = false;
+
+	/** How many calls the worker has made on PDO since the job began. The successor can come before each. */
 	public int $moments = 0;
 
 	/** @var list<string> the committed marks after the program */
@@ -21,12 +50,27 @@ final class Outcome
 	/** How the next job's connection differs from a new one; null: it does not. */
 	public ?string $leftover = null;
 
-	public function __construct(public readonly Execution $execution)
+	public function has(Excuse $excuse): bool
 	{
+		return isset($this->excuses[$excuse->name]);
+	}
+
+	public function hasMet(string $pattern): bool
+	{
+		return preg_grep($pattern, $this->problems) !== [];
+	}
+
+	/**
+	 * @param list<string> $marks
+	 * @return list<string> those of them that are committed, in any schema
+	 */
+	public function committedOf(array $marks): array
+	{
+		return array_values(array_intersect($marks, str_replace('@tenant', '', $this->marks)));
 	}
 
 	public function __toString(): string
 	{
-		return ($this->execution->hasSucceeded ? 'succeeded' : 'failed') . ' with [' . implode(' ', $this->marks) . ']';
+		return ($this->hasSucceeded ? 'succeeded' : 'failed') . ' with [' . implode(' ', $this->marks) . ']';
 	}
 }

@@ -10,7 +10,7 @@ use RedisLock\Tests\Transactions\Frontends\PlainPdo;
 final class Simulation
 {
 	/** @var array<string, int> in how many programs each thing has happened */
-	public array $counts = [];
+	public array $counts = ['overtaken' => 0, 'with once()' => 0, 'without a lock' => 0, 'excused' => 0];
 
 	private readonly Checks $checks;
 
@@ -19,52 +19,73 @@ final class Simulation
 		$this->checks = new Checks($worker->frontend instanceof PlainPdo, $worker->database->driver);
 	}
 
-	/** @return string|null a report; null: all promises were kept */
-	public function try(int $seed, bool $shrinks): ?string
+	/**
+	 * @param bool $everyMoment overtake the job at each moment in turn, and not at one
+	 * @return string|null a report; null: all promises were kept
+	 */
+	public function try(int $seed, bool $everyMoment, bool $shrinks): ?string
 	{
 		if ($this->worker->frontend instanceof Dbal) {
 			$this->worker->frontend->useMiddleware(intdiv($seed, 20) % 3 === 2);
 		}
-		$program = (new Generator($seed, $this->worker->database->lacks($seed)))->program();
+		$lacking = $this->worker->database->lacks($seed);
+		if ($this->worker->frontend instanceof PlainPdo) {
+			$lacking[] = 'request';
+		}
+		$program = (new Generator($seed, $lacking))->program();
 		$this->worker->trace->add("=== seed $seed: " . Step::show($program));
-		$thenCleanUp = $seed % 4 === 0;
-		$broken = $this->check($program, $thenCleanUp, static fn (int $moments): array => [crc32("$seed") % max($moments, 1)]);
+		$broken = $this->check($program, $seed, $everyMoment);
 		if ($broken === null) {
 			return null;
 		}
 		if ($shrinks) {
-			[$program, $broken] = $this->shrink($program, $broken, $thenCleanUp);
+			[$program, $broken] = $this->shrink($program, $seed, $broken);
 		}
 		return "BROKEN by seed $seed, $broken[0]: $broken[1]\n    " . Step::show($program);
 	}
 
 	/**
 	 * @param list<Step> $program
-	 * @param callable(int): list<int> $choose the moments at which to overtake, out of so many
 	 * @return array{string, string}|null the first broken promise, and how
 	 */
-	private function check(array $program, bool $thenCleanUp, callable $choose): ?array
+	private function check(array $program, int $seed, bool $everyMoment): ?array
 	{
 		$control = $this->worker->control($program);
 		$fenced = $this->worker->fenced($program);
+		$this->count($fenced);
+		// Without a lock nobody can overtake it, so its retry comes here.
+		$retry = $fenced->hasBegun ? [] : [$this->worker->retry($program)];
 		$broken = array_filter([
-			'once' => $this->checks->once($fenced),
+			'once' => $this->checks->once($fenced, ...$retry),
 			'same rows' => $this->checks->sameRows($fenced, $control),
 			'next job' => $this->checks->nextJob($fenced, $control),
 		]);
-		foreach ($broken === [] ? $choose($fenced->moments) : [] as $moment) {
-			$late = $this->worker->overtaken($program, $moment, $thenCleanUp);
-			$retry = $late->execution->calls === [] ? [] : [$this->worker->retry($program)];
+		$moments = match (true) {
+			$fenced->moments === 0 => [],
+			$everyMoment => range(0, $fenced->moments - 1),
+			default => [crc32("$seed") % $fenced->moments],
+		};
+		while ($broken === [] && $moments !== []) {
+			$late = $this->worker->overtaken($program, array_pop($moments), thenCleanUp: $seed % 4 === 0);
+			$this->counts['overtaken'] += (int) ($late->atClaim !== null);
+			$retry = $late->calls === [] ? [] : [$this->worker->retry($program)];
 			$broken = array_filter([
 				'overtaken' => $this->checks->overtaken($late, $fenced),
 				'once, overtaken and retried' => $this->checks->once($late, ...$retry),
 				'next job after an overtaken one' => $this->checks->nextJob($late, $control),
 			]);
-			if ($broken !== []) {
-				break;
-			}
 		}
 		return $broken === [] ? null : [key($broken), current($broken)];
+	}
+
+	private function count(Outcome $fenced): void
+	{
+		$this->counts['with once()'] += (int) ($fenced->calls !== []);
+		$this->counts['without a lock'] += (int) !$fenced->hasBegun;
+		$this->counts['excused'] += (int) ($fenced->excuses !== []);
+		foreach (array_keys($fenced->excuses) as $name) {
+			$this->counts["as $name"] = ($this->counts["as $name"] ?? 0) + 1;
+		}
 	}
 
 	/**
@@ -72,13 +93,12 @@ final class Simulation
 	 * @param array{string, string} $broken
 	 * @return array{list<Step>, array{string, string}} a program that breaks the same promise, and has no step to spare
 	 */
-	private function shrink(array $program, array $broken, bool $thenCleanUp): array
+	private function shrink(array $program, int $seed, array $broken): array
 	{
-		$choose = static fn (int $moments): array => str_contains($broken[0], 'overtaken') ? range(0, $moments) : [];
 		foreach (Step::shorter($program) as $shorter) {
-			$still = $this->check($shorter, $thenCleanUp, $choose);
+			$still = $this->check($shorter, $seed, everyMoment: str_contains($broken[0], 'overtaken'));
 			if ($still !== null && $still[0] === $broken[0]) {
-				return $this->shrink($shorter, $still, $thenCleanUp);
+				return $this->shrink($shorter, $seed, $still);
 			}
 		}
 		return [$program, $broken];

@@ -41,7 +41,8 @@ final class Step
 	public static function shorter(array $steps): iterable
 	{
 		foreach ($steps as $at => $step) {
-			$with = static fn (array $new): array => [...array_slice($steps, 0, $at), ...$new, ...array_slice($steps, $at + 1)];
+			$with = static fn (array $new): array =>
+				[...array_slice($steps, 0, $at), ...$new, ...array_slice($steps, $at + 1)];
 			if (!str_contains((string) $step, 'job{')) {
 				yield $with([]);
 			}

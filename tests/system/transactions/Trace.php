@@ -13,7 +13,8 @@ final class Trace
 		// PostgreSQL names the processes, transactions and rows of a wait.
 		'/\s*(DETAIL|CONTEXT|HINT): .*/s' => '',
 		// Which of these a client sees depends on when the server has closed the socket.
-		'/SQLSTATE\[\w+]:[^[]*(terminating connection|server closed|gone away|Lost connection|was killed).*/s' => 'connection lost',
+		'/SQLSTATE\[\w+]:[^[]*(terminating connection|server closed|gone away|Lost connection|was killed).*/s' =>
+			'connection lost',
 		'/\s+/' => ' ',
 	];
 

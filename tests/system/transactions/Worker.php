@@ -60,17 +60,23 @@ final class Worker
 		bool $thenCleanUp = false,
 	): Outcome {
 		$this->trace->add("== $title");
-		$outcome = new Outcome(new Execution($this->frontend, $this->database, $this->trace, $usesRedisLock, $attempt));
-		WatchedPdo::$watcher = function (string $sql) use ($outcome, $moment, $thenCleanUp): void {
+		$outcome = new Outcome();
+		$previous = '';
+		WatchedPdo::$watcher = function (string $sql) use ($outcome, $moment, $thenCleanUp, &$previous): void {
 			$this->database->awaitClosed();
-			$isDue = $outcome->execution->hasBegun && $outcome->moments++ >= $moment;
+			$now = $outcome->hasBegun ? $outcome->moments++ : -1;
+			// A successor that had to wait tries again wherever the rows may have become free.
+			$mayBeFree = preg_match('/commit|rollback|DO 0/i', $previous . $sql) === 1;
+			$isDue = $now === $moment || ($now > $moment && $mayBeFree);
 			if ($isDue && $outcome->atClaim === null && $this->database->overtake($thenCleanUp)) {
 				$outcome->atClaim = $this->database->committed();
-				$this->trace->add('-- the successor has claimed' . ($thenCleanUp ? ', and a clean-up has followed' : ''));
+				$this->trace->add('-- the successor has claimed' . ($thenCleanUp ? ', then a clean-up' : ''));
 			}
 			$this->trace->add("  $sql");
+			$previous = $sql;
 		};
-		$outcome->execution->run($program);
+		$execution = new Execution($this->frontend, $this->database, $this->trace, $outcome, $usesRedisLock, $attempt);
+		$execution->run($program);
 		WatchedPdo::$watcher = null;
 		$this->nextJob($outcome);
 		$this->trace->add("-- $outcome" . ($outcome->leftover === null ? '' : "; next job: $outcome->leftover"));
@@ -84,6 +90,11 @@ final class Worker
 		try {
 			$this->noticeKill($outcome);
 			$found = $this->connection();
+			if ($found !== $this->newConnection) {
+				// Only now, because a new connection after each refusal would double the cost of a program.
+				$this->frontend->betweenJobs();
+				$found = $this->connection();
+			}
 			$this->frontend->transaction(fn () => $this->frontend->write("INSERT INTO marks VALUES ('$mark')", false));
 			$outcome->leftover = $found === $this->newConnection ? null : json_encode($found);
 		} catch (Throwable $problem) {
@@ -107,7 +118,7 @@ final class Worker
 	private function noticeKill(Outcome $outcome): void
 	{
 		try {
-			if (isset($outcome->execution->events['kill'])) {
+			if ($outcome->wasKilled) {
 				$this->frontend->read('SELECT 1');
 			}
 		} catch (Throwable) {

@@ -7,7 +7,8 @@ namespace RedisLock\Tests\Transactions;
 
 use RedisLock\Tests\Transactions\Databases\Database;
 
-$options = getopt('', ['database:', 'frontend:', 'first:', 'programs:', 'source:', 'trace', 'keep-going']);
+$flags = ['trace', 'keep-going', 'no-shrinking', 'every-moment'];
+$options = getopt('', ['database:', 'frontend:', 'first:', 'programs:', 'source:', ...$flags]);
 ['database' => $name, 'frontend' => $kind, 'first' => $first, 'programs' => $programs] = $options;
 
 $loader = require getenv($kind === 'dbal' ? 'TEST_SYMFONY_VENDOR' : 'TEST_LARAVEL_VENDOR') . '/autoload.php';
@@ -34,13 +35,18 @@ $trace = new Trace(isset($options['trace']));
 $simulation = new Simulation(new Worker($frontend, $database, $trace));
 $trace->add("==== $kind on $name");
 
+$shrinks = !$trace->isOn && !isset($options['no-shrinking']);
 [$tried, $broken] = [0, 0];
 while ($tried < $programs && ($broken === 0 || $trace->isOn || isset($options['keep-going']))) {
-	$report = $simulation->try($first + $tried++, shrinks: !$trace->isOn);
+	$report = $simulation->try($first + $tried++, isset($options['every-moment']), $shrinks);
 	if ($report !== null) {
 		echo "$report\n";
 		$broken++;
 	}
 }
-echo "$kind on $name: $tried programs, $broken broken\n";
+echo "$kind on $name: $tried programs, $broken broken";
+foreach ($simulation->counts as $what => $count) {
+	echo ", $count $what";
+}
+echo "\n";
 exit($broken === 0 ? 0 : 1);

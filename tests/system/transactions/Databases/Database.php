@@ -6,6 +6,7 @@ namespace RedisLock\Tests\Transactions\Databases;
 use Closure;
 use PDO;
 use PDOException;
+use PDOStatement;
 use RedisLock\Pdo\Schema;
 use RedisLock\Tests\Transactions\WatchedPdo;
 use RuntimeException;
@@ -27,8 +28,10 @@ abstract class Database
 
 	private PDO $rival;
 
+	private PDOStatement $allRows;
+
 	/** @var array<int, WeakReference<PDO>> the worker's connections, by the server's number */
-	private array $sessions = [];
+	protected array $sessions = [];
 
 	public function __construct(public readonly string $name, public readonly string $driver, protected string $dsn)
 	{
@@ -40,12 +43,19 @@ abstract class Database
 			Schema::create($this->observer, "{$schema}redislock_fences");
 		}
 		$this->observer->exec("CREATE TABLE {$this->counters()} (id INT PRIMARY KEY, n INT)");
-		$rows = array_map(static fn (int $id): string => "($id, 0)", range(1, 100));
+		$rows = array_map(static fn (int $id): string => "($id, 0)", range(0, 60));
 		$this->observer->exec("INSERT INTO {$this->counters()} VALUES " . implode(', ', $rows));
 		$this->finishTables();
 		$this->rival = new PDO($dsn);
 		$this->setUp($this->observer);
 		$this->setUp($this->rival);
+		$queries = [];
+		foreach (static::SCHEMAS as $number => $schema) {
+			$queries[] = "SELECT $number, mark, {$this->bytes('')} FROM {$schema}marks";
+			$queries[] = "SELECT $number, NULL, resource FROM {$schema}redislock_fences";
+		}
+		$union = implode(' UNION ALL ', $queries);
+		$this->allRows = $this->observer->prepare($union, [PDO::ATTR_EMULATE_PREPARES => false]);
 	}
 
 	public static function named(string $name): self
@@ -87,6 +97,12 @@ abstract class Database
 
 	protected function endSession(int $session): void
 	{
+	}
+
+	/** Whether the worker's transaction can no longer commit, although the client may still count it. */
+	public function isAborted(): bool
+	{
+		return false;
 	}
 
 	/** Rows to wait for. There is one such table for all schemas. */
@@ -131,14 +147,10 @@ abstract class Database
 	/** @return array{list<string>, list<string>} the committed marks, and the id of each committed row of once() */
 	public function committed(): array
 	{
-		$queries = [];
-		foreach (static::SCHEMAS as $number => $schema) {
-			$queries[] = "SELECT $number, mark, {$this->bytes('')} FROM {$schema}marks";
-			$queries[] = "SELECT $number, NULL, resource FROM {$schema}redislock_fences";
-		}
 		$idOf = array_combine(array_map(self::keyOf(...), ['a', 'b', 'c']), ['a', 'b', 'c']);
 		[$marks, $ids] = [[], []];
-		foreach ($this->observer->query(implode(' UNION ALL ', $queries)) as [$schema, $mark, $key]) {
+		$this->allRows->execute();
+		foreach ($this->allRows->fetchAll(PDO::FETCH_NUM) as [$schema, $mark, $key]) {
 			$key = is_resource($key) ? stream_get_contents($key) : $key;
 			if ($mark !== null) {
 				$marks[] = $schema === 0 ? $mark : "$mark@tenant";

@@ -28,7 +28,8 @@ final class MySql extends Database
 	public function lacks(int $seed): array
 	{
 		// MySQL's shortest lock timeout is a whole second.
-		return $this->name === 'mysql' && $seed % 50 !== 0 ? ['lockTimeout', 'contestedOnce'] : [];
+		$mayWait = $this->name === 'mariadb' || $seed % 50 === 0;
+		return $mayWait ? ['thenReadOnly'] : ['thenReadOnly', 'lockTimeout', 'contestedOnce'];
 	}
 
 	public function settings(): string
@@ -133,10 +134,10 @@ final class MySql extends Database
 
 	private function somebodyWaits(): bool
 	{
-		return $this->observer->query($this->name === 'mysql'
+		$query = $this->name === 'mysql'
 			? 'SELECT COUNT(*) FROM performance_schema.data_lock_waits'
-			: "SELECT count FROM information_schema.innodb_metrics WHERE name = 'lock_row_lock_current_waits'")
-			->fetchColumn() > 0;
+			: "SELECT count FROM information_schema.innodb_metrics WHERE name = 'lock_row_lock_current_waits'";
+		return $this->observer->query($query)->fetchColumn() > 0;
 	}
 
 	/** The waiter may still wait, if the worker's statement was refused before it was sent. */

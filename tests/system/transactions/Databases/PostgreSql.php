@@ -38,6 +38,13 @@ final class PostgreSql extends Database
 		return "INSERT INTO $table VALUES ($values) ON CONFLICT DO NOTHING";
 	}
 
+	public function isAborted(): bool
+	{
+		$session = array_key_last($this->sessions) ?? 0;
+		$state = $this->observer->query("SELECT state FROM pg_stat_get_activity($session)")->fetchColumn();
+		return $state !== 'idle in transaction';
+	}
+
 	public function clear(): void
 	{
 		parent::clear();
@@ -71,6 +78,8 @@ final class PostgreSql extends Database
 
 	protected function createSchemas(): void
 	{
+		// One round trip for each query, and not three.
+		$this->observer->setAttribute(PDO::ATTR_EMULATE_PREPARES, true);
 		$this->observer->exec('SET client_min_messages = error; DROP SCHEMA IF EXISTS public, tenant CASCADE;'
 			. ' DROP ROLE IF EXISTS clerk, manager; CREATE SCHEMA public; CREATE SCHEMA tenant');
 		// The errors are wanted, and their log would cost more than they do.

@@ -9,7 +9,7 @@ final class Sqlite extends Database
 {
 	public function lacks(int $seed): array
 	{
-		return ['deadlock', 'kill', 'readOnly', 'asRole', 'inTenant'];
+		return ['deadlock', 'kill', 'readOnly', 'thenReadOnly', 'asRole', 'inTenant'];
 	}
 
 	public function settings(): string

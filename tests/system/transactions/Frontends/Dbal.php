@@ -8,8 +8,12 @@ use Closure;
 use Doctrine\DBAL\Connection;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\Once;
 use RedisLock\Tests\Transactions\Databases\Database;
+use Symfony\Component\EventDispatcher\EventDispatcherInterface;
+use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 use Symfony\Component\Messenger\MessageBusInterface;
+use Symfony\Component\Messenger\Worker;
 
 /** Synchronous messages with fenceWrites. The lock is that of an application's tests, so there is no Redis. */
 final class Dbal implements Frontend
@@ -17,6 +21,10 @@ final class Dbal implements Frontend
 	private readonly Connection $db;
 
 	private readonly MessageBusInterface $bus;
+
+	private readonly Once $once;
+
+	private readonly EventDispatcherInterface $events;
 
 	private ?MessageLock $lock = null;
 
@@ -28,6 +36,8 @@ final class Dbal implements Frontend
 		$this->db = $kernel->getContainer()->get('doctrine')->getConnection();
 		$this->db->setNestTransactionsWithSavepoints(true);
 		$this->bus = $kernel->getContainer()->get('bus');
+		$this->once = $kernel->getContainer()->get('once');
+		$this->events = $kernel->getContainer()->get('event_dispatcher');
 	}
 
 	public function useMiddleware(bool $isWanted): void
@@ -48,7 +58,11 @@ final class Dbal implements Frontend
 			$this->lock = $lock;
 			$body();
 		}]);
-		$this->bus->dispatch($message, [new LockStamp(Database::LOCK, ttl: 3600, fenceWrites: true)]);
+		try {
+			$this->bus->dispatch($message, [new LockStamp(Database::LOCK, ttl: 3600, fenceWrites: true)]);
+		} finally {
+			$this->lock = null;
+		}
 	}
 
 	public function write(string $sql, bool $isPrepared = true): int
@@ -91,14 +105,26 @@ final class Dbal implements Frontend
 		$this->db->rollBack();
 	}
 
+	public function emptySavepoint(): void
+	{
+	}
+
 	public function once(string $id, Closure $callback): bool
 	{
-		return $this->lock->once($id, $callback);
+		// In a handler, both calls must do the same.
+		return $this->lock === null || $id === 'c'
+			? $this->once->run($id, $callback)
+			: $this->lock->once($id, $callback);
 	}
 
 	public function reconnect(): void
 	{
 		$this->db->close();
+	}
+
+	public function betweenJobs(): void
+	{
+		$this->events->dispatch(new WorkerRunningEvent(new Worker([], $this->bus), false));
 	}
 
 	public function state(): array

@@ -7,6 +7,7 @@ use ArrayObject;
 use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
 use Psr\Log\NullLogger;
 use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\Once;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
@@ -50,6 +51,9 @@ final class DbalKernel extends Kernel
 		]);
 		$container->extension('doctrine', ['dbal' => ['driver_class' => DbalDriver::class, 'charset' => 'utf8']]);
 		$container->extension('redislock', ['dsn' => 'in-memory', 'fence_connections' => ['default']]);
-		$container->services()->set('logger', NullLogger::class)->alias('bus', 'messenger.default_bus')->public();
+		$container->services()
+			->set('logger', NullLogger::class)
+			->alias('bus', 'messenger.default_bus')->public()
+			->alias('once', Once::class)->public();
 	}
 }

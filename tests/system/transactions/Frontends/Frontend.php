@@ -31,9 +31,15 @@ interface Frontend
 
 	public function rollBack(): void;
 
+	/** For the control's once(), which must undo a failed callback even where transaction() would not. */
+	public function emptySavepoint(): void;
+
 	public function once(string $id, Closure $callback): bool;
 
 	public function reconnect(): void;
+
+	/** Sends the event that a worker has between two jobs. After a refusal, redislock then closes the connection. */
+	public function betweenJobs(): void;
 
 	/** @return array<string, mixed> what the client believes of its connection. It sends nothing */
 	public function state(): array;

@@ -7,22 +7,28 @@ use Closure;
 use Illuminate\Contracts\Console\Kernel;
 use Illuminate\Database\Connectors\ConnectorInterface;
 use Illuminate\Foundation\Application;
+use Illuminate\Queue\Events\JobPopping;
 use Illuminate\Support\Facades\DB;
 use PDO;
 use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\HasFence;
+use RedisLock\Laravel\Once;
 use RedisLock\Laravel\RedisLockServiceProvider;
 use RedisLock\Tests\Transactions\Databases\Database;
 
-/** Jobs with Fenced::writes() on the sync queue. The lock is that of an application's tests, so there is no Redis. */
+/** Jobs under Fenced::writes(). The lock is that of an application's tests, so there is no Redis. */
 final class Laravel implements Frontend, ConnectorInterface
 {
-	private ?LaravelJob $job = null;
+	private ?object $job = null;
 
 	public function __construct(private readonly Database $database, string $folder)
 	{
 		@mkdir("$folder/bootstrap/cache", recursive: true);
 		$_SERVER['APP_ENV'] = 'testing';
-		$app = Application::configure($folder)->withProviders([RedisLockServiceProvider::class])->withExceptions()->create();
+		$app = Application::configure($folder)
+			->withProviders([RedisLockServiceProvider::class])
+			->withExceptions()
+			->create();
 		$app->make(Kernel::class)->bootstrap();
 		restore_error_handler();
 		restore_exception_handler();
@@ -31,8 +37,6 @@ final class Laravel implements Frontend, ConnectorInterface
 		config([
 			'logging.default' => 'null',
 			'cache.default' => 'array',
-			'queue.default' => 'sync',
-			'queue.failed.driver' => 'null',
 			'database.default' => 'main',
 			'database.connections.main' => ['driver' => $driver, 'database' => 'redislock'],
 		]);
@@ -49,12 +53,11 @@ final class Laravel implements Frontend, ConnectorInterface
 			$body();
 			return;
 		}
-		LaravelJob::$body = function (LaravelJob $job) use ($body): void {
-			$this->job = $job;
-			$body();
+		$this->job = new class {
+			use HasFence;
 		};
 		try {
-			dispatch_sync(new LaravelJob());
+			Fenced::writes(Database::LOCK)->handle($this->job, static fn () => $body());
 		} finally {
 			$this->job = null;
 		}
@@ -104,9 +107,21 @@ final class Laravel implements Frontend, ConnectorInterface
 		DB::rollBack();
 	}
 
+	/** After a lock timeout or a deadlock, Laravel leaves a savepoint without a rollback. */
+	public function emptySavepoint(): void
+	{
+		if (DB::transactionLevel() > 1) {
+			rescue(static function (): void {
+				DB::rollBack();
+				DB::beginTransaction();
+			}, report: false);
+		}
+	}
+
 	public function once(string $id, Closure $callback): bool
 	{
-		return Fenced::once($id, $callback);
+		// In a job, both calls must do the same.
+		return $this->job === null || $id === 'c' ? Once::run($id, $callback) : Fenced::once($id, $callback);
 	}
 
 	public function reconnect(): void
@@ -114,8 +129,14 @@ final class Laravel implements Frontend, ConnectorInterface
 		DB::reconnect();
 	}
 
+	public function betweenJobs(): void
+	{
+		event(new JobPopping('sync'));
+	}
+
 	public function state(): array
 	{
+		DB::reconnectIfMissingConnection();
 		return [
 			'level' => DB::transactionLevel(),
 			'inTransaction' => DB::getPdo()->inTransaction(),

@@ -110,6 +110,10 @@ final class PlainPdo implements Frontend
 		$this->set(--$this->level === 0 ? 'ROLLBACK' : "ROLLBACK TO level$this->level");
 	}
 
+	public function emptySavepoint(): void
+	{
+	}
+
 	public function once(string $id, Closure $callback): bool
 	{
 		$level = $this->level++;
@@ -125,6 +129,10 @@ final class PlainPdo implements Frontend
 		if ($this->level === 0) {
 			$this->pdo = null;
 		}
+	}
+
+	public function betweenJobs(): void
+	{
 	}
 
 	public function state(): array

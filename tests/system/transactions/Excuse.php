@@ -1,0 +1,23 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Transactions;
+
+/** The cases in which the manual promises less. README.md names the page of each, and what is still checked. */
+enum Excuse
+{
+	/** A callback of once() has committed, has rolled back or has reconnected. */
+	case Misuse;
+
+	/** The program has caught an error that had ended or aborted its transaction, and has gone on in it. */
+	case WentOn;
+
+	/** The server has ended a transaction, and the framework has then lost count of its savepoints. */
+	case LostCount;
+
+	/** A callback of once() has met an error or a rollback in another schema, where its id is not. */
+	case OtherSchema;
+
+	/** A job had to claim inside a transaction, which was READ ONLY or has rolled that claim back. */
+	case NoClaim;
+}
