@@ -17,7 +17,7 @@ final class Execution
 {
 	private const ENDED_BY_MYSQL = '/Deadlock found|gone away|Lost connection|was killed/';
 
-	private const LOST_COUNT = '/SAVEPOINT \w+ does not exist|no active transaction/i';
+	private const LOST_COUNT = '/SAVEPOINT \w+ does not exist|(no|already an) active transaction/i';
 
 	private readonly Transactions $transactions;
 
