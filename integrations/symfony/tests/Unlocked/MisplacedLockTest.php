@@ -51,9 +51,9 @@ final class MisplacedLockTest extends TestCase
 			$container->register(AccountHandler::class)->setAutoconfigured(true);
 			$container->setAlias('bus', 'messenger.default_bus')->setPublic(true);
 		})->get('bus');
-		$this->assertSame(['itself', 'interface', 'trait', 'class'], array_map(
+		$this->assertSame(['itself', 'interface', 'trait', 'trait', 'class'], array_map(
 			static fn (object $message) => $bus->dispatch($message)->last(HandledStamp::class)->getResult(),
-			[new ItsOwnHandler(), new ByInterface(), new ByTrait(), new ByClass()],
+			[new ItsOwnHandler(), new ByInterface(), new ByTrait(), new ByNestedTrait(), new ByClass()],
 		));
 	}
 }
@@ -117,6 +117,16 @@ final class ByInterface implements AboutAccount
 final class ByTrait implements AboutAccount
 {
 	use LocksAccount;
+}
+
+trait ChargesAccount
+{
+	use LocksAccount;
+}
+
+final class ByNestedTrait implements AboutAccount
+{
+	use ChargesAccount;
 }
 
 #[Locked('class')]
