@@ -119,8 +119,9 @@ final class LaptopTest extends DatabaseTestCase
 		$this->assertStringStartsWith('RuntimeException: The lock "a" is held by somebody else', $laptop->output());
 		$this->assertSame(1, $this->database->committed());
 		$log = file($this->environment()['TEST_LOG']);
-		$this->assertCount(1, $log);
+		$this->assertCount(2, $log);
 		$this->assertStringContainsString('Not protected:', $log[0]);
+		$this->assertStringContainsString('INFO: once() has skipped', $log[1]);
 		$this->assertTrue($this->isFree('a'), 'after exit');
 	}
 
