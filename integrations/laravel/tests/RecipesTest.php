@@ -86,7 +86,7 @@ final class RecipesTest extends DatabaseTestCase
 		$this->assertTrue(Cache::lock('account:2', 600)->get());
 		dispatch(new Transfer(Counter::find(1), Counter::find(2)));
 		$this->runNextJob();
-		$this->assertSame([[0, 0], [1]], [$this->counts(), $this->column('SELECT attempts FROM jobs')]);
+		$this->assertSame([[0, 0], [0]], [$this->counts(), $this->column('SELECT attempts FROM jobs')]);
 		$this->assertFalse($this->isHeld('account:1'));
 	}
 
