@@ -18,7 +18,6 @@ use PDOException;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
-use RedisLock\Laravel\Tests\Teams\Teams;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
 use RuntimeException;
 
@@ -261,9 +260,7 @@ final class HarmlessReloadTest extends DatabaseTestCase
 
 	private function beginOnMysql(): void
 	{
-		if (Teams::refusesChangedRows()) {
-			DB::statement('SET SESSION innodb_snapshot_isolation = OFF');
-		}
+		DB::unprepared('SET @a = 0 /*M!110602 , innodb_snapshot_isolation = OFF */');
 		DB::statement('SET SESSION innodb_lock_wait_timeout = 1');
 		DB::beginTransaction();
 	}
