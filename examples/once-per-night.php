@@ -9,7 +9,7 @@ declare(strict_types=1);
 $db = new PDO('sqlite::memory:'); // use the database that all machines share
 $db->exec('CREATE TABLE report (night CHAR(10) NOT NULL PRIMARY KEY, text TEXT NOT NULL)');
 
-function report(PDO $db, string $night, callable $build): string
+function make_report(PDO $db, string $night, callable $build): string
 {
 	$lock = new RedisLock("report:$night", ttl: 600.0); // released when the function returns
 	if ($lock->acquire() === null) {
@@ -28,4 +28,4 @@ function report(PDO $db, string $night, callable $build): string
 
 $night = $argv[1] ?? date('Y-m-d'); // the date that cron passes
 $build = fn (string $night): string => "all orders of $night";
-echo implode(', ', [report($db, $night, $build), report($db, $night, $build), report($db, $night, $build)]), "\n";
+echo implode(', ', array_map(fn () => make_report($db, $night, $build), range(1, 3))), "\n";
