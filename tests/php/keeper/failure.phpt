@@ -4,6 +4,8 @@ The loss of a lease that the thread could not renew names Redis's answer, for ea
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 
