@@ -9,7 +9,7 @@ use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Writes\Claim;
 use RedisLock\Pdo\Writes\TransactionClaims;
 
-/** The table of events in docs/internals/fence-protocol.md. An event with ":a" concerns that claim. */
+/** What each sequence of events leaves to check. An event with ":a" concerns that claim. */
 final class TransactionClaimsTest extends TestCase
 {
 	#[TestWith(['', ''])]

@@ -50,7 +50,11 @@ final class TransactionClaims
 		}
 	}
 
-	/** @param array<int, Claim> $claims by object id */
+	/**
+	 * A claim inside a MySQL transaction leaves the floor for the commit to read.
+	 *
+	 * @param array<int, Claim> $claims by object id
+	 */
 	public function floorDeferred(array $claims): void
 	{
 		$this->floorUnread += $claims;
@@ -61,7 +65,11 @@ final class TransactionClaims
 		$this->floorUnread = [];
 	}
 
-	/** @param array<Claim> $claims */
+	/**
+	 * A statement may have written. A claim whose row is locked needs no check, because no successor can claim it.
+	 *
+	 * @param array<Claim> $claims
+	 */
 	public function wrote(array $claims): void
 	{
 		foreach ($claims as $claim) {
@@ -71,6 +79,10 @@ final class TransactionClaims
 		}
 	}
 
+	/**
+	 * Before a switch of the schema or to READ ONLY, and before Laravel's listeners for TransactionCommitting. The rows
+	 * are shared from now on, so the commit needs no check for the writes so far.
+	 */
 	public function checkedEarly(): void
 	{
 		$this->checkedEarly += $this->toCheck;
@@ -89,7 +101,7 @@ final class TransactionClaims
 		$this->toCheck = array_diff_key($this->toCheck, $this->checkedEarly);
 	}
 
-	/** Or they belong to another schema's table now. The next statement claims them again. */
+	/** After a rollback, a switch of the schema, or a statement that may commit. The next statement claims again. */
 	public function rowsMayBeFree(): void
 	{
 		if (count($this->locked) > 0) {
@@ -97,6 +109,7 @@ final class TransactionClaims
 		}
 	}
 
+	/** Also if the server has ended the transaction. */
 	public function ended(): void
 	{
 		$this->toCheck = $this->checkedEarly = $this->floorUnread = [];
