@@ -28,8 +28,10 @@ final class Pgpool
 		if (proc_close($this->start($copy)) !== 0) {
 			throw new RuntimeException(file_get_contents("$folder/pgpool.log"));
 		}
+		// A standby does not start with fewer connections than its primary.
+		$connections = (new PDO(getenv('REDISLOCK_PGSQL_DSN')))->query('SHOW max_connections')->fetchColumn();
 		$this->processes['standby'] = $this->start(
-			['postgres', '-D', $data, '-p', '5433', '-k', $folder, '-c', 'listen_addresses=', '-c', 'fsync=off'],
+			['postgres', '-D', $data, '-p', '5433', '-k', $folder, '-h', '', '-F', '-N', $connections],
 		);
 		$this->standby = $this->await(fn () => new PDO(getenv('REDISLOCK_PGSQL_DSN') . ';port=5433'));
 		$this->dsn = getenv('REDISLOCK_PGSQL_DSN') . ';port=5434';
