@@ -28,7 +28,7 @@ final class Peer
 
 	public function __construct(private readonly Server $server)
 	{
-		$this->process = proc_open([PHP_BINARY, __DIR__ . '/peer.php', $server->dsn], [['pipe', 'r'], ['pipe', 'w']], $this->pipes)
+		$this->process = proc_open([PHP_BINARY, __DIR__ . '/peer_process.php', $server->dsn], [['pipe', 'r'], ['pipe', 'w']], $this->pipes)
 			?: throw new RuntimeException('cannot start PHP');
 		$this->pid = proc_get_status($this->process)['pid'];
 		$this->ask('exec', match ($server->driver) {
