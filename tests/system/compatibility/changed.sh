@@ -19,12 +19,13 @@ changed_tests() (
 	} | sed 's|.*/||; s/\.php$//' | sort -u
 )
 
-# is_restyled FILE NEW-TREE: whether the whole difference is one commit that has changed only the form.
+# is_restyled FILE NEW-TREE: whether the whole difference is one commit that has changed only the form,
+# which includes the name of the file.
 is_restyled() {
 	local commit
 	while read -r commit; do
 		if cmp -s "$1" <(git -C "$2" show "$commit^:$1" 2>/dev/null) &&
-			cmp -s "$2/$1" <(git -C "$2" show "$commit:$1" 2>/dev/null); then
+			cmp -s <(cat "$2/$1" 2>/dev/null) <(git -C "$2" show "$commit:$1" 2>/dev/null); then
 			return 0
 		fi
 	done < <(grep -v '^#' "$2/.git-blame-ignore-revs")
