@@ -9,7 +9,7 @@ use Symfony\Component\HttpFoundation\Request;
 use Symfony\Component\HttpFoundation\Response;
 use Symfony\Component\HttpKernel\Attribute\AsController;
 
-/** The example of docs/once.md. */
+/** A webhook that writes once, without a lock. */
 #[AsController]
 final class RefundWebhook
 {
