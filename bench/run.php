@@ -12,6 +12,7 @@ require __DIR__ . '/batches.php';
 require __DIR__ . '/fibers.php';
 require __DIR__ . '/permits.php';
 require __DIR__ . '/sessions.php';
+require __DIR__ . '/summaries.php';
 
 /** What people write => who does it, by the names of worker.php, the others first => what the tables call them. */
 const SAME_LINES = [
@@ -398,7 +399,7 @@ $page = (string) file_get_contents(PAGE);
 foreach (['machine', ...$parts ?: ['network', 'cycle', 'waiting', 'renewal', 'sets', 'fibers', 'quorum', 'cluster', 'sessions']] as $part) {
 	ob_start();
 	$part === 'machine' ? print(head()) : "measure_$part"($options['rounds']);
-	$text = ob_get_flush();
+	$text = summary($part, (string) ob_get_flush());
 	$page = preg_replace_callback("~<!-- bench: $part -->\n\K.*?(?=<!-- /bench -->)~s", static fn () => "$text\n", $page, 1, $found);
 	$found === 1 || throw new RuntimeException("docs/performance.md has no place for $part");
 }
