@@ -20,4 +20,7 @@ enum Excuse
 
 	/** A job had to claim inside a transaction, which was READ ONLY or has rolled that claim back. */
 	case NoClaim;
+
+	/** On SQLite, a transaction has read before the successor's claim, so SQLite itself has refused its write. */
+	case OldSnapshot;
 }

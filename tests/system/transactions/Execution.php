@@ -31,6 +31,9 @@ final class Execution
 	/** Inside the last transaction. */
 	private bool $hasSwitchedSchema = false;
 
+	/** Inside the last transaction. */
+	private bool $hasRead = false;
+
 	/** A deadlock or a kill has come inside a transaction of the framework. */
 	private bool $mayLoseCount = false;
 
@@ -77,7 +80,7 @@ final class Execution
 			'request' => $body(),
 			'write' => $this->write($step, isPrepared: true),
 			'rawWrite' => $this->write($step, isPrepared: false),
-			'read' => $this->frontend->read('SELECT COUNT(*) FROM marks'),
+			'read' => $this->read(),
 			'throw' => throw new DomainException('The job has thrown'),
 			'error' => $this->frontend->write("INSERT INTO {$this->database->counters()} VALUES (0, 0)"),
 			'lockTimeout' => $this->lockTimeout(),
@@ -122,6 +125,12 @@ final class Execution
 		}
 		$this->frontend->write("INSERT INTO marks VALUES ('$mark')", $isPrepared);
 		$this->transactions->add($mark);
+	}
+
+	private function read(): void
+	{
+		$this->frontend->read('SELECT COUNT(*) FROM marks');
+		$this->hasRead = $this->isInTransaction();
 	}
 
 	private function lockTimeout(): void
@@ -188,7 +197,7 @@ final class Execution
 	{
 		if (!$this->isInTransaction()) {
 			$this->marksBeforeTransaction = count($this->outcome->tried);
-			$this->hasSwitchedSchema = false;
+			$this->hasSwitchedSchema = $this->hasRead = false;
 		}
 		return $this->transactions->run($transaction);
 	}
@@ -369,6 +378,9 @@ final class Execution
 		}
 		if ($this->mayLoseCount && preg_match(self::LOST_COUNT, $text) === 1) {
 			$this->excuse(Excuse::LostCount);
+		}
+		if ($this->hasRead && $this->outcome->atClaim !== null && str_contains($text, 'database is locked')) {
+			$this->excuse(Excuse::OldSnapshot);
 		}
 		$isReadOnly = str_contains($text, '[25006]');
 		$hasNoClaim = ($this->hasSwitchedSchema && ($isReadOnly || str_contains($text, 'has lost the claim')))
