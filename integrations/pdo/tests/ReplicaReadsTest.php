@@ -15,6 +15,8 @@ use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Pgpool;
 use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Writes\Unfinished;
 
 /** Behind a proxy that sends reads to a replica. In each test, that lacks the last write of the previous holder. */
 final class ReplicaReadsTest extends TestCase
@@ -95,6 +97,32 @@ final class ReplicaReadsTest extends TestCase
 		$this->assertFails(StaleFenceException::class, '6 has', fn () => $job->run('TRUNCATE writes'));
 		$this->assertFails(StaleFenceException::class, '6 has', fn () => $job->run(self::WRITE));
 		$this->assertFails(StaleFenceException::class, '6 has', fn () => $job->transaction(self::WRITE));
+		$this->assertSame(1, $this->primary->query(self::READ)->fetchColumn());
+	}
+
+	/** After a rollback to a savepoint, unless that is prepared, Pgpool-II forgets that the transaction has written. */
+	public function testOnceFindsItsIdAndItsMarkAfterARollbackToASavepoint(): void
+	{
+		$job = new Job(self::connectWhileBehind(), 5);
+		$job->pdo->setAttribute(PDO::ATTR_EMULATE_PREPARES, true);
+		[$row, $table] = [new IdRow('id', 5, null), $job->fenced->table];
+		$job->run('BEGIN');
+		$callback = fn () => $job->run('SAVEPOINT s', self::WRITE, 'ROLLBACK TO s', self::WRITE);
+		$this->assertTrue($job->underFence(fn () => $job->fenced->onceFor($row, $callback, fn () => 1)));
+		$table->mark($row, Unfinished::Failed);
+		$job->run('SAVEPOINT s', 'ROLLBACK TO s');
+		$this->assertSame(Unfinished::Failed, $table->markOf($row));
+		$job->run('COMMIT');
+		$this->assertSame(2, $this->primary->query(self::READ)->fetchColumn());
+	}
+
+	public function testACommitIsCheckedAfterARollbackHasUndoneASwitchOfTheSchema(): void
+	{
+		$job = new Job(self::connectWhileBehind(), 5);
+		$job->pdo->setAttribute(PDO::ATTR_EMULATE_PREPARES, true);
+		$job->run('BEGIN', self::WRITE, 'SAVEPOINT s', 'SET LOCAL search_path TO public', 'ROLLBACK TO s');
+		(new FenceGuard($this->primary))->claim('a', 6);
+		$this->assertFails(StaleFenceException::class, '6 has', fn () => $job->run('COMMIT'));
 		$this->assertSame(1, $this->primary->query(self::READ)->fetchColumn());
 	}
 
