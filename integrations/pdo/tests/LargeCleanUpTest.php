@@ -43,11 +43,13 @@ final class LargeCleanUpTest extends TestCase
 		$age = 63 * 86400 * 1_000_000;
 		$fence = "$now - CASE WHEN seq <= $old THEN $age ELSE 0 END";
 		$pdo->exec(match ($driver) {
-			// The statistics know of no old row, as on the day on which the first ids become old.
+			// The statistics know of no old row, as on the day on which the first ids become old. The old ones
+			// lie in the first half, or the last batch would be so near the end that any plan reads little.
 			'pgsql' => "ALTER TABLE redislock_fences SET (autovacuum_enabled = off);
 				$insert sha256(int4send(seq)), $now, seq FROM generate_series(1, $rows) AS seq;
 				ANALYZE redislock_fences;
-				UPDATE redislock_fences SET fence = fence - $age WHERE checks BETWEEN 1 AND $old;
+				UPDATE redislock_fences SET fence = fence - $age WHERE checks IN (SELECT checks FROM redislock_fences
+					WHERE checks > 0 AND resource < decode('80', 'hex') ORDER BY checks LIMIT $old);
 				SET max_parallel_workers_per_gather = 0",
 			'mysql' => "$insert UNHEX(SHA2(seq, 256)) AS id, $fence, seq FROM (
 				WITH RECURSIVE digits (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM digits WHERE n < 999)

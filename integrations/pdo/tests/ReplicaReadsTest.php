@@ -64,6 +64,14 @@ final class ReplicaReadsTest extends TestCase
 		$this->assertSame(1, (new Job($pdo, 5))->$how(self::READ));
 	}
 
+	/** A wait inside the transaction would make its snapshot, and never see the claim. */
+	public function testSoDoesAJobThatBeginsWithARepeatableRead(): void
+	{
+		$pdo = self::connectWhileBehind();
+		$pdo->exec("SET default_transaction_isolation = 'repeatable read'");
+		$this->assertSame(1, (new Job($pdo, 5))->transaction(self::READ));
+	}
+
 	public function testSoDoesAHolderAfterTheGuardsClaim(): void
 	{
 		(new FenceGuard($pdo = self::connectWhileBehind()))->claim('a', 5);

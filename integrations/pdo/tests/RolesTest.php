@@ -85,6 +85,22 @@ final class RolesTest extends TestCase
 		$this->assertSame([], self::findings($this->owner));
 	}
 
+	/** The worker switches to a tenant's role, and so to its table, between two jobs. */
+	public function testTheNextJobIsNotCheckedUnderTheRoleOfTheLast(): void
+	{
+		$this->owner->exec('CREATE SCHEMA AUTHORIZATION tenant');
+		Schema::create($this->owner, 'tenant.redislock_fences');
+		$this->owner->exec('GRANT ALL ON tenant.redislock_fences TO tenant');
+		$last = new Job($this->server->connect(), 5);
+		$last->transaction('SET LOCAL ROLE tenant', self::WRITE);
+
+		$last->pdo->exec('SET ROLE tenant');
+		$next = new Job($last->pdo, 6);
+		$next->fenced = $last->fenced;
+		$next->transaction(self::WRITE);
+		$this->assertSame(2, $this->value());
+	}
+
 	/** The first role has no right to the tenant's table, so the check must not return to it. */
 	public function testAJobThatTakesATenantsRoleAndThenItsSchema(): void
 	{
