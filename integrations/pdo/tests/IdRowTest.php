@@ -55,6 +55,8 @@ final class IdRowTest extends TestCase
 	{
 		$server = Server::fresh('mysql');
 		[$reader, $writer] = [$server->connect(), $server->connect()];
+		// With strict snapshots, MariaDB's default since 11.6.2, the insertion is a conflict.
+		$reader->exec('SET @unused = 0 /*M!110602 , innodb_snapshot_isolation = OFF */');
 		$reader->beginTransaction();
 		$reader->query('SELECT * FROM redislock_fences')->fetchAll();
 		self::table($writer)->insert($row = new IdRow('id', null));

@@ -295,6 +295,10 @@ final class InterleavingTest extends TestCase
 
 		$answer = $new->attempt('check', self::RESOURCE, self::NEW);
 		$conflict = in_array("$driver, $level", ['pgsql, repeatable read', 'pgsql, serializable', 'mysql, repeatable read, strict snapshots', 'sqlite, WAL, deferred'], true);
+		if ($driver === 'mysql' && $level !== 'read committed') {
+			// Since MariaDB 11.6.2, snapshots are strict by default.
+			$conflict = $conflict || (int) $new->ask('value', 'SELECT 0 /*M!110602 + @@innodb_snapshot_isolation */');
+		}
 		if ($conflict) {
 			$this->assertTrue($answer instanceof Problem && $answer->isConflict($driver), 'no conflict');
 			return;
