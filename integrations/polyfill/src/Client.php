@@ -47,7 +47,9 @@ final class Client implements LockProvider
 	public function renew(string $name, #[\SensitiveParameter] string $token, float $ttl): bool
 	{
 		$place = Place::of($this);
-		return $place->renew(Keys::of($place->prefix, $name), Check::token($token), Check::lease($ttl), 0, true) !== null;
+		$keys = Keys::of($place->prefix, $name);
+		// The largest fence matches every acquisition.
+		return $place->renew($keys, Check::token($token), Check::lease($ttl), 0, true, PHP_INT_MAX) !== null;
 	}
 
 	public function initializeQuorum(): void

@@ -33,7 +33,7 @@ final class FakeClient implements LockProvider
 	/** Of all clients, so that fences also grow in a database that several tests share. */
 	private static int $lastFence = 0;
 
-	/** @var array<string, array<string, array{token: string, fence: int, until: int, permits: int, record?: string}>> name => token => holder */
+	/** @var array<string, array<string, array{token: string, fence: int, until: int, permits: int, acquired: int, record?: string}>> name => token => holder */
 	private array $holders = [];
 
 	/** @var array<string, int> */
@@ -190,11 +190,13 @@ final class FakeClient implements LockProvider
 
 	/**
 	 * @internal
+	 * @param int|null $fence of the owner: an exclusive lock that was acquired with a larger one is another's
 	 * @return int|null when the lease ends; null: the token does not hold it
 	 */
-	public function extend(string $name, #[\SensitiveParameter] string $token, int $lease): ?int
+	public function extend(string $name, #[\SensitiveParameter] string $token, int $lease, ?int $fence = null): ?int
 	{
-		if (!isset($this->ask($name)[$token])) {
+		$holder = $this->ask($name)[$token] ?? null;
+		if ($holder === null || $fence !== null && $holder['permits'] === 0 && $holder['acquired'] > $fence) {
 			return null;
 		}
 		return $this->holders[$name][$token]['until'] = max($this->holders[$name][$token]['until'], $this->now() + $lease);
@@ -253,7 +255,7 @@ final class FakeClient implements LockProvider
 		return $lock;
 	}
 
-	/** @return array<string, array{token: string, fence: int, until: int, permits: int, record?: string}> who holds the lock now */
+	/** @return array<string, array{token: string, fence: int, until: int, permits: int, acquired: int, record?: string}> who holds the lock now */
 	private function ask(string $name): array
 	{
 		Keys::of('', $name);
@@ -269,6 +271,7 @@ final class FakeClient implements LockProvider
 	{
 		$fence = $this->fences[$name] = self::$lastFence = max(self::$lastFence + 1, $this->now());
 		$this->log[] = "acquired $name";
-		return $this->holders[$name][$token] = compact('token', 'fence', 'until', 'permits') + ($this->holders[$name][$token] ?? []);
+		$earlier = $this->holders[$name][$token] ?? ['acquired' => $fence];
+		return $this->holders[$name][$token] = compact('token', 'fence', 'until', 'permits') + $earlier;
 	}
 }

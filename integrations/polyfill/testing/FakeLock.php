@@ -101,7 +101,8 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 	public function renew(float|bool|null $ttl = null): bool
 	{
 		$lease = $ttl === null ? $this->lease : FakeClient::lease($ttl);
-		$until = $this->owned === null ? null : $this->client->extend($this->name, $this->owned['token'], $lease);
+		$until = $this->owned === null ? null
+			: $this->client->extend($this->name, $this->owned['token'], $lease, $this->fence);
 		$this->owned = $until === null ? null : ['until' => $until] + $this->owned;
 		return $until !== null;
 	}
@@ -200,7 +201,7 @@ final class FakeLock implements CountingSemaphore, ReadWriteMutex
 		}
 		if ($this->client->failure === null) {
 			$this->renewedAt = $this->client->now();
-			$this->owned['until'] = $this->client->extend($this->name, $this->owned['token'], 0) ?? 0;
+			$this->owned['until'] = $this->client->extend($this->name, $this->owned['token'], 0, $this->fence) ?? 0;
 		} elseif ($elapsed >= $this->ttl) {
 			$this->client->expire($this->name, $this->owned['token']);
 			$this->owned['until'] = $this->client->now();

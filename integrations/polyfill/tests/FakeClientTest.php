@@ -56,6 +56,14 @@ final class FakeClientTest extends TestCase
 		return self::$server->client($this->name() . ':', timeout: 5.0, retryFor: 0.0);
 	}
 
+	/** tests/php/ownership/renew_same_token.phpt runs the same checks on real locks. */
+	public function testOnlyALaterAcquisitionEndsTheRenewalsOfASharedToken(): void
+	{
+		require_once __DIR__ . '/../../../tests/php/ownership/same_token.inc';
+		$this->expectOutputString('');
+		check_who_renews(new FakeClient());
+	}
+
 	/** tests/php/holder runs the same checks on real locks. */
 	public function testMinimumHoldAndHolderDetails(): void
 	{
