@@ -22,6 +22,8 @@ run_docs() {
 		esac
 	done <"$work/docs.tsv"
 	sed 's/^/       /' "$work/docs.log"
+	program "docs: a planned failover" env "TEST_PHP_EXTRA_ARGS=${options[*]@Q}" "$(php_binary)" "${options[@]}" \
+		"$root/tests/system/docs/planned_failover.php" "$root/docs/failover.md"
 }
 
 # Prints the path of promtool. Where it is not installed, it is taken out of Debian's package without installing that:
