@@ -42,7 +42,8 @@ final class Top extends Command
 	{
 		return <<<'TEXT'
 			Follows the locks that match PATTERN, at most 500. Keys: q ends it, s sorts by another column. If stdout is no
-			terminal, it prints one screen after another.
+			terminal, it prints one screen after another. top finds locks with a few steps of SCAN at each look. It says
+			"incomplete" while locks may be missing, as on a server with many keys. ls scans all keys at once.
 
 			top looks at each lock several times a second (--looks). BUSY is the share of looks that found a holder. HANDS/S is
 			how often the lock had a new holder; with > it changes faster than top looks. The first lines count exactly, for the
@@ -115,6 +116,7 @@ final class Top extends Command
 		if ($context->out->json) {
 			$context->out->json([
 				'time' => gmdate('Y-m-d\TH:i:s\Z'), 'problem' => $sampler->problem,
+				'incomplete' => $sampler->incomplete(),
 				'servers' => array_map(fn (Server $server) => $server->forJson(), $sampler->servers()),
 				'locks' => array_map(fn (Row $row) => $row->forJson(), $sampler->rows($by)),
 			]);

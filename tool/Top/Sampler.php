@@ -20,6 +20,8 @@ final class Sampler
 	private const MOST_ROWS = 500;
 	private const SCAN_STEPS = 5;
 	private const FORGET_AFTER = 10.0;
+	/** Seconds. A user does not expect a new lock to stay unseen for longer. */
+	private const SLOW_PASS = 2.0;
 
 	private readonly Masters $masters;
 	private readonly LockReader $reader;
@@ -28,10 +30,15 @@ final class Sampler
 	private array $rows = [];
 	/** @var list<array{Node, string}> what this pass has still to scan: servers and cursors */
 	private array $pass = [];
+	private float $passBegan = 0.0;
 	private float $passEnded = 0.0;
+	private float $passSeconds = 0.0;
+	/** @var array<string, true> by address: the servers that were scanned to the end, and have failed no scan since */
+	private array $scanned = [];
+	private ?string $scanFailure = null;
 	/** @var array<string, Server> by address */
 	private array $servers = [];
-	public bool $full = false;
+	private bool $full = false;
 	public ?string $problem = null;
 
 	public function __construct(Context $context, private readonly string $pattern)
@@ -98,6 +105,21 @@ final class Sampler
 		return $rows;
 	}
 
+	/** Why locks may be missing from rows(). Null: the scan has covered every key. */
+	public function incomplete(): ?string
+	{
+		$needed = $this->masters->isCluster() ? count($this->servers) : $this->masters->majority();
+		if ($this->full) {
+			return 'top follows only ' . self::MOST_ROWS . ' locks';
+		}
+		if (count(array_intersect_key($this->scanned, $this->servers)) < $needed) {
+			return $this->scanFailure ?? 'top has not scanned all keys yet';
+		}
+		return $this->passSeconds > self::SLOW_PASS
+			? sprintf('a scan takes %.0f s, so newer locks may be missing', $this->passSeconds)
+			: null;
+	}
+
 	private function discover(): void
 	{
 		$now = hrtime(true) / 1e9;
@@ -106,12 +128,16 @@ final class Sampler
 				return;
 			}
 			$this->pass = array_map(fn (Node $node): array => [$node, '0'], $this->masters->nodes());
+			$this->passBegan = $now;
+			$this->scanFailure = null;
 		}
 		for ($step = 0; $step < self::SCAN_STEPS && $this->pass !== []; $step++) {
 			[$node, $cursor] = array_shift($this->pass);
 			try {
 				[$cursor, $found] = $node->scan($cursor, $this->keys->match($this->pattern));
 			} catch (NoAnswer | RespError $problem) {
+				unset($this->scanned[$node->address()]);
+				$this->scanFailure = $problem->getMessage();
 				$this->masters->doubt();
 				count($this->masters->nodes()) > 1 || throw $problem;
 				continue;
@@ -128,10 +154,13 @@ final class Sampler
 			}
 			if ($cursor !== '0') {
 				array_unshift($this->pass, [$node, $cursor]);
+			} else {
+				$this->scanned[$node->address()] = true;
 			}
 		}
 		if ($this->pass === []) {
 			$this->passEnded = $now;
+			$this->passSeconds = $now - $this->passBegan;
 		}
 	}
 }

@@ -28,13 +28,10 @@ final class View
 		$room = $height === null ? PHP_INT_MAX : max(1, $height - count($lines) - 3);
 		$table = $this->table(array_slice($rows, 0, $room), $width);
 		array_push($lines, ...$table);
-		if ($rows === []) {
+		if ($rows === [] && $sampler->incomplete() === null) {
 			$lines[] = $this->terminal->paint('no locks with the prefix ' . Text::printable($this->prefix), 'dim');
-		} elseif (count($rows) > $room || $sampler->full) {
-			$lines[] = $this->terminal->paint(
-				($sampler->full ? 'more than ' : '') . count($rows) . " locks, $room shown",
-				'dim',
-			);
+		} elseif (count($rows) > $room) {
+			$lines[] = $this->terminal->paint(count($rows) . " locks, $room shown", 'dim');
 		}
 		$lines = array_map(fn (string $line): string => Text::cut($line, $width), $lines);
 		return $height === null ? $lines : array_slice($lines, 0, $height - 1);
@@ -64,6 +61,10 @@ final class View
 				. '    waiters ' . $paint($number($sum('blocked')), ($sum('blocked') ?? 0) > 0 ? 'yellow' : 'dim')
 				. '    hand-overs ' . $paint($number($sum('handOvers'), '/s'), 'cyan') . '    scripts ' . $number($sum('scripts'), '/s') . '    commands ' . $number($sum('commands'), '/s'),
 		];
+		$incomplete = $sampler->incomplete();
+		if ($incomplete !== null) {
+			$lines[] = '         ' . $paint('incomplete: ' . Text::printable($incomplete), 'yellow');
+		}
 		usort($servers, fn (Server $a, Server $b): int => ($a->problem === null) <=> ($b->problem === null));
 		foreach (array_slice($servers, 0, $most) as $server) {
 			$lines[] = $this->server($server, $width);
