@@ -86,7 +86,9 @@ final class Checks
 	/** The next job finds the connection as a new one would, unless the program spoils it without a lock too. */
 	public function nextJob(Outcome $outcome, Outcome $control): ?string
 	{
-		return $control->leftover === null && !$outcome->has(Excuse::LostCount) ? $outcome->leftover : null;
+		// A control that has lost count ends early, and does not show what a later lost transaction leaves.
+		$isExcused = $outcome->has(Excuse::LostCount) || ($control->has(Excuse::LostCount) && $outcome->mayLoseCount);
+		return $control->leftover === null && !$isExcused ? $outcome->leftover : null;
 	}
 
 	/** FenceGuard sees no statement, so it cannot stop those that follow the end of its transaction. */

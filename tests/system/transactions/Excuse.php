@@ -18,7 +18,7 @@ enum Excuse
 	/** A callback of once() has met an error or a rollback in another schema, where its id is not. */
 	case OtherSchema;
 
-	/** A job had to claim inside a transaction, which was READ ONLY or has rolled that claim back. */
+	/** A job had to claim or check inside a READ ONLY transaction, or its transaction has rolled its claim back. */
 	case NoClaim;
 
 	/** On SQLite, a transaction has read before the successor's claim, so SQLite itself has refused its write. */

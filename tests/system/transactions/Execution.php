@@ -34,8 +34,8 @@ final class Execution
 	/** Inside the last transaction. */
 	private bool $hasRead = false;
 
-	/** A deadlock or a kill has come inside a transaction of the framework. */
-	private bool $mayLoseCount = false;
+	/** Inside the last transaction, the program has caught the error of a write under READ ONLY. */
+	private bool $hasTriedToWrite = false;
 
 	/**
 	 * @param bool $usesRedisLock false: the control, which takes no lock, and keeps its ids in a table of its own
@@ -161,7 +161,7 @@ final class Execution
 	private function losesTransaction(): void
 	{
 		if ($this->isInTransaction() && !($this->usesRedisLock && isset($this->running[1]))) {
-			$this->mayLoseCount = true;
+			$this->outcome->mayLoseCount = true;
 		}
 	}
 
@@ -185,6 +185,9 @@ final class Execution
 				throw $problem;
 			}
 			$text = $this->note($problem);
+			if ($this->isInTransaction() && str_contains($text, '[25006]')) {
+				$this->hasTriedToWrite = true;
+			}
 			if ($this->isInTransaction() && (preg_match(self::ENDED_BY_MYSQL, $text) || $this->database->isAborted())) {
 				$this->transactions->isLost = true;
 				$this->excuse(Excuse::WentOn);
@@ -197,7 +200,7 @@ final class Execution
 	{
 		if (!$this->isInTransaction()) {
 			$this->marksBeforeTransaction = count($this->outcome->tried);
-			$this->hasSwitchedSchema = $this->hasRead = false;
+			$this->hasSwitchedSchema = $this->hasRead = $this->hasTriedToWrite = false;
 		}
 		return $this->transactions->run($transaction);
 	}
@@ -234,10 +237,14 @@ final class Execution
 		}
 	}
 
-	/** On PostgreSQL, the clerk has no rights to the fence table. FenceGuard needs them, and so does a new claim. */
+	/**
+	 * On PostgreSQL, the clerk has no rights to the fence table. FenceGuard needs them, and so do a new claim and an id
+	 * without a lock.
+	 */
 	private function asRole(Step $step, Closure $body): void
 	{
-		$role = $this->frontend instanceof PlainPdo || str_contains((string) $step, 'inTenant') ? 'manager' : 'clerk';
+		$needsRights = preg_match($this->outcome->hasBegun ? '/inTenant/' : '/inTenant|once/i', (string) $step) === 1;
+		$role = $this->frontend instanceof PlainPdo || $needsRights ? 'manager' : 'clerk';
 		$local = $this->database->driver === 'pgsql' && $this->isInTransaction() ? 'LOCAL ' : '';
 		$this->between("SET {$local}ROLE $role", $body, $this->database::LEAVE_ROLE);
 	}
@@ -376,7 +383,7 @@ final class Execution
 			$this->trace->add("! $line");
 			$text .= "$line\n";
 		}
-		if ($this->mayLoseCount && preg_match(self::LOST_COUNT, $text) === 1) {
+		if ($this->outcome->mayLoseCount && preg_match(self::LOST_COUNT, $text) === 1) {
 			$this->excuse(Excuse::LostCount);
 		}
 		if ($this->hasRead && $this->outcome->atClaim !== null && str_contains($text, 'database is locked')) {
@@ -384,7 +391,7 @@ final class Execution
 		}
 		$isReadOnly = str_contains($text, '[25006]');
 		$hasNoClaim = ($this->hasSwitchedSchema && ($isReadOnly || str_contains($text, 'has lost the claim')))
-			|| ($this->isInCallersTransaction && $isReadOnly);
+			|| (($this->isInCallersTransaction || $this->hasTriedToWrite) && $isReadOnly);
 		if ($this->usesRedisLock && $hasNoClaim) {
 			$this->excuse(Excuse::NoClaim);
 		}

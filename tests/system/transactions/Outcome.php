@@ -35,6 +35,9 @@ final class Outcome
 
 	public bool $wasKilled = false;
 
+	/** A deadlock or a kill has come inside a transaction of the framework. */
+	public bool $mayLoseCount = false;
+
 	/** How many calls the worker has made on PDO since the job began. The successor can come before each. */
 	public int $moments = 0;
 
