@@ -137,6 +137,11 @@ workflows_name_files() {
 		while read -r file; do [ -e "$root/$file" ] || echo "there is no $file"; done
 }
 
+# The disks of macOS and Windows hold only one of two such files or folders, so a clone there would never be clean.
+no_paths_differ_only_in_case() {
+	tree_files | awk '{ do print; while (sub(/\/[^\/]*$/, "")) }' | LC_ALL=C sort -u | LC_ALL=C sort -f | LC_ALL=C uniq -Di
+}
+
 run_checks() {
 	check "check: generated files are fresh" generated_is_fresh
 	check "check: the core knows nothing of PHP" core_is_free_of_php
@@ -145,6 +150,7 @@ run_checks() {
 	check "check: no path or host of a machine" no_trace_of_a_machine
 	check "check: package.xml, config.m4 and config.w32 list every file" lists_are_complete
 	check "check: the manual has every finding of doctor and every exit status" operations_page_is_complete
+	check "check: no two paths differ only in case" no_paths_differ_only_in_case
 	check "check: shell scripts parse" shell_is_clean
 	check "check: PHP files parse" every_php_file_parses
 	check "check: links in the documentation lead to headings" links_lead_to_headings
