@@ -98,6 +98,8 @@ run_phpt() {
 	mapfile -t options < <(php_options "$so")
 	# That PHP has other files than this machine's.
 	[ "$variant" != arm64 ] || options=(-n -d "extension=$so" -d extension=posix)
+	# That one has everything built in.
+	[ "$variant" != musl ] || options=(-n)
 	mapfile -t -O ${#options[@]} options < <(variant_options "$variant")
 	mapfile -t tests < <(find "$copy/tests" -name '*.phpt' | sort)
 	local chosen=()

@@ -15,7 +15,9 @@ if (gethostbyname('localhost') !== '127.0.0.1') {
 require __DIR__ . '/../include/shared.inc';
 
 $server = RedisServer::start(tcp: true);
-foreach (["redis://localhost:$server->port", "redis://LOCALHOST:$server->port/2"] as $dsn) {
+// musl finds a name in /etc/hosts only in the case that it has there.
+$upper = gethostbyname('LOCALHOST') === '127.0.0.1' ? 'LOCALHOST' : 'localhost';
+foreach (["redis://localhost:$server->port", "redis://$upper:$server->port/2"] as $dsn) {
 	$client = new RedisLock\Client($dsn, 'test:');
 	$lock = $client->lock('job', 60.0);
 	check($lock->acquire() > 0, 'acquired');
