@@ -151,6 +151,7 @@ run_checks() {
 	check "check: package.xml, config.m4 and config.w32 list every file" lists_are_complete
 	check "check: the manual has every finding of doctor and every exit status" operations_page_is_complete
 	check "check: no two paths differ only in case" no_paths_differ_only_in_case
+	check "check: the parts of --before-release cover it" parts_cover_the_release_run
 	check "check: shell scripts parse" shell_is_clean
 	check "check: PHP files parse" every_php_file_parses
 	check "check: links in the documentation lead to headings" links_lead_to_headings

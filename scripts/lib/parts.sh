@@ -1,0 +1,112 @@
+# Sourced by scripts/test: the parts of --before-release. Each should take well under an hour on two slow cores.
+# shellcheck shell=bash
+# shellcheck disable=SC2154,SC2034 # the options and $root are those of scripts/test
+
+part_names=()
+declare -A part_groups part_programs
+
+# define_part NAME GROUPS [PROGRAMS]
+#
+# In GROUPS, matrix:NAME is that part of scripts/matrix. PROGRAMS is a regular expression for the names of the only
+# programs to run, where a group is too long for one part.
+define_part() {
+	part_names+=("$1")
+	part_groups[$1]=$2 part_programs[$1]=${3:-}
+}
+
+define_part phpt       'timed docs tree phpt ops harness polyfill'
+define_part sanitizers 'unit asan coverage'
+define_part linters    'lint tooling'
+define_part simulation 'simulation'
+define_part fuzz       'fuzz'
+define_part valgrind   'valgrind matrix:valgrind'
+for version in 11 12; do
+	define_part "laravel-$version" integrations "^integrations/laravel, Laravel $version$"
+done
+define_part symfony  integrations '^integrations/symfony, Symfony '
+define_part packages integrations '^integrations/([a-z]+$|symfony, the quick start|symfony on (DBAL|the poly))|^Kvrocks'
+define_part faults   integrations 'fenced writes under faults$|, stalls$|on Galera$|^MySQL: '
+define_part runtimes integrations '^the reload with |under (Horizon|Octane)$|on RabbitMQ$'
+define_part fence    integrations '^the fence: '
+for database in pgsql mariadb mysql sqlite; do
+	define_part "withdrawals-$database" integrations "^once\(\): withdrawals under faults, $database$"
+done
+unset version database
+define_part old-laravel 'releases' 'tests of laravel$'
+define_part old-others  'releases' 'tests of (symfony|pdo|session)$|public surface|mixed fleet'
+define_part install     'install'
+define_part demo        'demo'
+define_part bench       'bench'
+define_part zts         'matrix:no-tls matrix:zts'
+define_part debian-13   'matrix:debian-13'
+define_part newest      'matrix:newest'
+define_part arm64       'matrix:arm64'
+define_part musl        'matrix:musl'
+define_part macos       'matrix:macos'
+define_part amphp       'matrix:amphp'
+define_part postgresql  'matrix:postgresql-18'
+define_part mysql       'matrix:mysql-9'
+define_part mariadb     'matrix:mariadb-11'
+
+is_part() { [ -n "${part_groups[$1]:-}" ]; }
+
+list_parts() {
+	local name
+	for name in "${part_names[@]}"; do
+		printf '%-20s %s\n' "$name" "${part_groups[$name]}${part_programs[$name]:+: ${part_programs[$name]}}"
+	done
+}
+
+# select_part NAME: sets the options of scripts/test.
+select_part() {
+	local group
+	selected=() matrix='' matrix_parts=() only_programs=${part_programs[$1]}
+	for group in ${part_groups[$1]}; do
+		case $group in
+			matrix:*) selected+=(matrix) matrix_parts+=("${group#*:}") ;;
+			*) selected+=("$group") ;;
+		esac
+	done
+}
+
+# Prints what the selected groups would run, a line each, and runs nothing. It names the programs of a group that the
+# parts divide, and the parts of scripts/matrix.
+list_selected() (
+	local group name divided=' '
+	for name in "${part_names[@]}"; do
+		[ -z "${part_programs[$name]}" ] || divided+="${part_groups[$name]} "
+	done
+	# shellcheck disable=SC2317 # the group's function calls it
+	run_row() {
+		[ ${#row_names[@]} -eq 0 ] || printf '%s\n' "${row_names[@]}"
+		row_names=()
+	}
+	for group in "${group_names[@]}"; do
+		if ! is_selected "$group"; then
+			continue
+		elif [[ $divided == *" $group "* ]]; then
+			"${group_function[$group]}"
+		elif [ "$group" != matrix ]; then
+			echo "$group"
+		elif [ ${#matrix_parts[@]} -gt 0 ]; then
+			printf 'matrix:%s\n' "${matrix_parts[@]}"
+		else
+			"$root/scripts/matrix" --list | sed 's/^/matrix:/'
+		fi
+	done
+)
+
+# For the checks of the tree: prints what the parts run more often or less often than the whole run does.
+parts_cover_the_release_run() (
+	local name
+	export TEST_LONG=1
+	work=$work/parts full=yes filter='' selected=() matrix=yes matrix_parts=() only_programs=''
+	mkdir -p "$work"
+	list_selected >"$work/whole"
+	for name in "${part_names[@]}"; do
+		select_part "$name"
+		list_selected | grep . || echo "nothing, in the part $name"
+	done >"$work/parts"
+	diff <(sort "$work/whole") <(sort "$work/parts") |
+		sed -n 's|^<|in no part of scripts/lib/parts.sh:|p; s|^>|once too often:|p' || true
+)
