@@ -9,8 +9,8 @@ use PDO;
 use PDOException;
 use RedisLock\Pdo\Dialect\Dialect;
 use RedisLock\Pdo\Writes\Atomic;
-use RedisLock\Pdo\Writes\FenceTable;
 use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Writes\RawConnection;
 use Throwable;
 
 /**
@@ -46,7 +46,7 @@ final class FenceGuard
 	private readonly string $table;
 
 	/** Kept, because a new one has to ask the database about its session. */
-	private ?FenceTable $rows = null;
+	private ?RawConnection $raw = null;
 
 	/**
 	 * @param PDO|Closure(): PDO $connection the connection whose transactions are to be guarded. A closure is asked every
@@ -134,7 +134,7 @@ final class FenceGuard
 				}
 			}
 		}
-		$this->rows($pdo)->awaitReplica(IdRow::avoid($resource), $fence);
+		$this->raw($pdo)->awaitReplica(IdRow::avoid($resource), $fence);
 	}
 
 	/**
@@ -155,10 +155,10 @@ final class FenceGuard
 		self::validate($resource, $fence);
 		$row = new IdRow($id, $fence);
 		$pdo = ($this->connection)();
-		$rows = $this->rows($pdo);
-		return Atomic::run($rows, function () use ($pdo, $rows, $resource, $fence, $row, $callback): bool {
+		$raw = $this->raw($pdo);
+		return Atomic::run($raw, function () use ($pdo, $raw, $resource, $fence, $row, $callback): bool {
 			$this->checkInTransaction($pdo, Dialect::of($pdo, $this->table), $resource, $fence);
-			$isNew = $rows->insert($row);
+			$isNew = $row->insert($raw);
 			if ($isNew) {
 				$callback();
 			}
@@ -166,9 +166,9 @@ final class FenceGuard
 		});
 	}
 
-	private function rows(PDO $pdo): FenceTable
+	private function raw(PDO $pdo): RawConnection
 	{
-		return $this->rows = $this->rows?->uses($pdo) ? $this->rows : new FenceTable($pdo, $this->table, '');
+		return $this->raw = $this->raw?->uses($pdo) ? $this->raw : new RawConnection($pdo, $this->table, '');
 	}
 
 	private function checkInTransaction(PDO $pdo, Dialect $dialect, string $resource, int $fence): void

@@ -10,8 +10,8 @@ use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\CleanUp;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Tests\Support\Server;
-use RedisLock\Pdo\Writes\FenceTable;
 use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Writes\RawConnection;
 use RedisLock\Pdo\Writes\Unfinished;
 
 /** The time and the mark of an id, and what is left of it after exit(). */
@@ -27,7 +27,7 @@ final class IdRowTest extends TestCase
 		if ($driver === 'mysql') {
 			$pdo->exec("SET time_zone = '+09:00', timestamp = $start");
 		}
-		$this->assertTrue(self::table($pdo)->insert(new IdRow('id', null)));
+		$this->assertTrue((new IdRow('id', null))->insert(self::raw($pdo)));
 		$seconds = intdiv((int) $pdo->query('SELECT MAX(fence) FROM redislock_fences')->fetchColumn(), 1_000_000);
 		$this->assertContains($seconds, range($start, time() - $offset));
 		$this->assertSame(0, (new CleanUp($pdo))->run());
@@ -37,14 +37,14 @@ final class IdRowTest extends TestCase
 	public function testOnlyTheInsertionThatStandsIsMarked(string $driver): void
 	{
 		$pdo = Server::fresh($driver)->connect();
-		$table = self::table($pdo);
+		$raw = self::raw($pdo);
 		foreach (Unfinished::cases() as $cause) {
 			[$first, $second] = [new IdRow($cause->name, null), new IdRow($cause->name, null)];
-			$this->assertSame([true, false], [$table->insert($first), $table->insert($second)]);
-			$table->mark($second, $cause);
-			$this->assertNull($table->markOf($second));
-			$table->mark($first, $cause);
-			$this->assertSame([false, $cause], [$table->insert($second), $table->markOf($second)]);
+			$this->assertSame([true, false], [$first->insert($raw), $second->insert($raw)]);
+			$second->mark($raw, $cause);
+			$this->assertNull($second->readMark($raw));
+			$first->mark($raw, $cause);
+			$this->assertSame([false, $cause], [$second->insert($raw), $second->readMark($raw)]);
 			$this->assertFalse((new FenceGuard($pdo))->once('a', 1, $cause->name, $this->fail(...)));
 		}
 		$marks = $pdo->query('SELECT checks FROM redislock_fences WHERE checks < 0 ORDER BY checks DESC');
@@ -59,10 +59,11 @@ final class IdRowTest extends TestCase
 		$reader->exec('SET @unused = 0 /*M!110602 , innodb_snapshot_isolation = OFF */');
 		$reader->beginTransaction();
 		$reader->query('SELECT * FROM redislock_fences')->fetchAll();
-		self::table($writer)->insert($row = new IdRow('id', null));
-		self::table($writer)->mark($row, Unfinished::Failed);
-		$this->assertFalse(self::table($reader)->insert($row));
-		$this->assertSame(Unfinished::Failed, self::table($reader)->markOf($row));
+		$row = new IdRow('id', null);
+		$row->insert(self::raw($writer));
+		$row->mark(self::raw($writer), Unfinished::Failed);
+		$this->assertFalse($row->insert(self::raw($reader)));
+		$this->assertSame(Unfinished::Failed, $row->readMark(self::raw($reader)));
 		$reader->rollBack();
 	}
 
@@ -71,7 +72,7 @@ final class IdRowTest extends TestCase
 	{
 		$pdo = Server::fresh($driver)->connect();
 		$this->expectExceptionObject(new CannotFenceException('The table absent is missing: create it'));
-		(new FenceTable($pdo, 'absent', 'create it'))->insert(new IdRow('id', null));
+		(new IdRow('id', null))->insert(new RawConnection($pdo, 'absent', 'create it'));
 	}
 
 	#[DataProviderExternal(Server::class, 'all')]
@@ -87,8 +88,8 @@ final class IdRowTest extends TestCase
 		}
 	}
 
-	private static function table(PDO $pdo): FenceTable
+	private static function raw(PDO $pdo): RawConnection
 	{
-		return new FenceTable($pdo, FenceGuard::DEFAULT_TABLE, '');
+		return new RawConnection($pdo, FenceGuard::DEFAULT_TABLE, '');
 	}
 }

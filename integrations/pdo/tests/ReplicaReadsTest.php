@@ -113,13 +113,13 @@ final class ReplicaReadsTest extends TestCase
 	{
 		$job = new Job(self::connectWhileBehind(), 5);
 		$job->pdo->setAttribute(PDO::ATTR_EMULATE_PREPARES, true);
-		[$row, $table] = [new IdRow('id', 5, null), $job->fenced->table];
+		[$row, $raw] = [new IdRow('id', 5, null), $job->fenced->raw];
 		$job->run('BEGIN');
 		$callback = fn () => $job->run('SAVEPOINT s', self::WRITE, 'ROLLBACK TO s', self::WRITE);
 		$this->assertTrue($job->underFence(fn () => $job->fenced->onceFor($row, $callback, fn () => 1)));
-		$table->mark($row, Unfinished::Failed);
+		$row->mark($raw, Unfinished::Failed);
 		$job->run('SAVEPOINT s', 'ROLLBACK TO s');
-		$this->assertSame(Unfinished::Failed, $table->markOf($row));
+		$this->assertSame(Unfinished::Failed, $row->readMark($raw));
 		$job->run('COMMIT');
 		$this->assertSame(2, $this->primary->query(self::READ)->fetchColumn());
 	}

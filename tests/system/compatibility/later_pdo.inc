@@ -26,7 +26,10 @@ require __DIR__ . '/applications.inc';
 const WRITE = 'UPDATE counters SET n = n + 1 WHERE id = 1';
 
 /** The framework packages use these names only on other objects. */
-const NAMESAKES = [FenceTable::class => ['check', 'commit'], Claim::class => ['once']];
+const NAMESAKES = [
+	FenceTable::class => ['check', 'commit', 'driver', 'has', 'inTransaction', 'pdo', 'rollBack', 'send'],
+	Claim::class => ['once'],
+];
 
 final class Job
 {

@@ -93,10 +93,10 @@ final class AfterCommit
 	private function mark(): void
 	{
 		$this->db->reconnectIfMissingConnection();
-		$table = PdoSwitch::session($this->db, $this->db->getPdo())->table;
+		$raw = PdoSwitch::session($this->db, $this->db->getPdo())->raw;
 		// On MySQL the update would wait for another worker that has inserted the id after our rollback.
-		if ($table->has($this->row)) {
-			$table->mark($this->row, Unfinished::AfterCommit);
+		if ($this->row->exists($raw)) {
+			$this->row->mark($raw, Unfinished::AfterCommit);
 		}
 	}
 }

@@ -127,14 +127,14 @@ final class Call
 		$waiting = AfterCommit::callbacks();
 		$watched = fn () => $this->warnings->watch($callback);
 		if (!$session->onceFor($this->row, $watched, $this->db->transactionLevel(...))) {
-			$this->mark = $session->table->markOf($this->row);
+			$this->mark = $this->row->readMark($session->raw);
 			return false;
 		}
 		// The id stays, because the callback may have written. So do its writes: they may say why it has given up.
 		if ($job?->hasFailed() !== $hadFailed) {
-			$session->table->mark($this->row, Unfinished::Failed);
+			$this->row->mark($session->raw, Unfinished::Failed);
 		} elseif ($job?->isReleased() !== $wasReleased) {
-			$session->table->mark($this->row, Unfinished::Released);
+			$this->row->mark($session->raw, Unfinished::Released);
 		}
 		$this->afterCommit->await(hasWork: count(AfterCommit::callbacks()) > count($waiting));
 		return true;

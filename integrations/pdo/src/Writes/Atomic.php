@@ -22,15 +22,15 @@ final class Atomic
 	private const NO_SAVEPOINT = '/\[(3B001|25P01|25P02)]|SAVEPOINT \w+ does not exist|no such savepoint/';
 
 	/** @param Closure(): bool $work */
-	public static function run(FenceTable $table, Closure $work): bool
+	public static function run(RawConnection $raw, Closure $work): bool
 	{
 		$savepoint = 'SAVEPOINT redislock_' . bin2hex(random_bytes(8));
-		$isNested = $table->inTransaction();
+		$isNested = $raw->inTransaction();
 		try {
-			$table->send($isNested ? [$savepoint] : ['BEGIN', $savepoint]);
+			$raw->send($isNested ? [$savepoint] : ['BEGIN', $savepoint]);
 			$undo = $isNested ? ["ROLLBACK TO $savepoint", "RELEASE $savepoint"] : ['ROLLBACK'];
-			$result = OnExit::guard($work, static fn () => $table->sendIfPossible($undo));
-			self::end($table, $isNested ? ["RELEASE $savepoint"] : ["RELEASE $savepoint", 'COMMIT']);
+			$result = OnExit::guard($work, static fn () => $raw->sendIfPossible($undo));
+			self::end($raw, $isNested ? ["RELEASE $savepoint"] : ["RELEASE $savepoint", 'COMMIT']);
 			return $result;
 		} catch (Throwable $problem) {
 			if ($isNested) {
@@ -38,23 +38,23 @@ final class Atomic
 					throw $problem;
 				} finally {
 					// If this throws too, PHP keeps the problem as its cause.
-					self::undo($table, $savepoint, $problem);
+					self::undo($raw, $savepoint, $problem);
 				}
 			}
-			$table->rollBack();
-			if ($table->inTransaction()) {
+			$raw->rollBack();
+			if ($raw->inTransaction()) {
 				// Galera can answer ROLLBACK with a conflict. PDO then believes in the transaction until a success.
-				$table->rollBack();
+				$raw->rollBack();
 			}
 			throw $problem;
 		}
 	}
 
 	/** A caller may catch the problem and go on. If its transaction is gone, its writes would commit one by one. */
-	private static function undo(FenceTable $table, string $savepoint, Throwable $problem): void
+	private static function undo(RawConnection $raw, string $savepoint, Throwable $problem): void
 	{
 		try {
-			$table->send(["ROLLBACK TO $savepoint", "RELEASE $savepoint"]);
+			$raw->send(["ROLLBACK TO $savepoint", "RELEASE $savepoint"]);
 		} catch (PDOException $failure) {
 			if (preg_match(self::NO_SAVEPOINT, $failure->getMessage()) !== 1) {
 				// Such as Galera's conflict, which only one statement hears of.
@@ -67,10 +67,10 @@ final class Atomic
 	}
 
 	/** @param list<string> $statements */
-	private static function end(FenceTable $table, array $statements): void
+	private static function end(RawConnection $raw, array $statements): void
 	{
 		try {
-			$table->send($statements);
+			$raw->send($statements);
 		} catch (PDOException $problem) {
 			throw preg_match(self::NO_SAVEPOINT, $problem->getMessage()) === 1
 				? new NotInTransactionException(Once::ENDED, 0, $problem)

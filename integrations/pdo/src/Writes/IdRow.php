@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Writes;
 
+use PDOException;
 use RedisLock\Pdo\CleanUp;
 use ValueError;
 
@@ -18,19 +19,19 @@ final class IdRow
 
 	public const MAX_ID_LENGTH = 1024;
 
-	public readonly string $resource;
+	private readonly string $resource;
 
 	/**
 	 * For the column fence, by which every version's CleanUp finds old rows. It refuses a table with other numbers.
 	 * Null: the database's time.
 	 */
-	public readonly ?int $time;
+	private readonly ?int $time;
 
 	/**
 	 * For the column checks. It tells our own row from one that another worker has inserted after our rollback.
 	 * It is positive, unlike the Unfinished that may replace it.
 	 */
-	public readonly int $nonce;
+	private readonly int $nonce;
 
 	public function __construct(string $id, ?int $fence, ?string $prefix = null)
 	{
@@ -48,5 +49,38 @@ final class IdRow
 	{
 		$isOfId = str_starts_with($resource, self::PREFIX) && strlen($resource) === strlen(self::PREFIX) + 64;
 		return $isOfId ? 'sha256:' . hash('sha256', $resource) : $resource;
+	}
+
+	/** Records the id in the open transaction. False if it was there. */
+	public function insert(RawConnection $raw): bool
+	{
+		try {
+			return $raw->withRights(
+				fn () => $raw->dialect->insert($raw->pdo(), $this->resource, $this->time, $this->nonce),
+			);
+		} catch (PDOException $problem) {
+			// Without a lock, no claim has found that out before.
+			throw $raw->missingOr($problem);
+		}
+	}
+
+	/** Whether this very insertion still stands. */
+	public function exists(RawConnection $raw): bool
+	{
+		return $raw->withRights(fn () => $raw->dialect->has($raw->pdo(), $this->resource, $this->nonce));
+	}
+
+	/** Marks this very insertion, if it still stands. */
+	public function mark(RawConnection $raw, Unfinished $cause): void
+	{
+		$raw->withRights(
+			fn () => $raw->dialect->replaceChecks($raw->pdo(), $this->resource, $this->nonce, $cause->value),
+		);
+	}
+
+	/** The mark of the row that insert() has just met. */
+	public function readMark(RawConnection $raw): ?Unfinished
+	{
+		return Unfinished::tryFrom($raw->withRights(fn () => $raw->dialect->checksOf($raw->pdo(), $this->resource)));
 	}
 }

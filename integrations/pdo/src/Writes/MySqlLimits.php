@@ -25,13 +25,13 @@ final class MySqlLimits
 	 */
 	public static function check(
 		Statement $statement,
-		FenceTable $table,
+		RawConnection $raw,
 		bool $followsOurCommit,
 		bool $hasResult,
 		Closure $inTransaction,
 	): void {
 		$leavesResults = $statement->kind === StatementKind::Write && ($hasResult && $statement->isScript()
-			|| $statement->hasReturning() && (!$hasResult || self::isUnbuffered($table)));
+			|| $statement->hasReturning() && (!$hasResult || self::isUnbuffered($raw)));
 		$problem = match (true) {
 			$statement->takesOverTransactions() =>
 				'LOCK TABLES, XA and SET autocommit cannot be fenced. Use a transaction, or Unfenced::run()',
@@ -46,21 +46,21 @@ final class MySqlLimits
 		}
 	}
 
-	public static function isUnbuffered(FenceTable $table): bool
+	public static function isUnbuffered(RawConnection $raw): bool
 	{
-		if ($table->driver !== 'mysql') {
+		if ($raw->driver !== 'mysql') {
 			return false;
 		}
 		$prefix = PHP_VERSION_ID >= 80400 ? 'Pdo\Mysql::ATTR_' : PDO::class . '::MYSQL_ATTR_';
-		return !$table->pdo()->getAttribute(constant("{$prefix}USE_BUFFERED_QUERY"));
+		return !$raw->pdo()->getAttribute(constant("{$prefix}USE_BUFFERED_QUERY"));
 	}
 
 	/** Whether a statement has failed because an unbuffered result was still open. */
-	public static function isBusy(Throwable $problem, FenceTable $table): bool
+	public static function isBusy(Throwable $problem, RawConnection $raw): bool
 	{
 		$cause = $problem instanceof PDOException ? $problem : $problem->getPrevious();
 		return $cause instanceof PDOException
 			&& ($cause->errorInfo[1] ?? null) === self::RESULT_IS_OPEN
-			&& self::isUnbuffered($table);
+			&& self::isUnbuffered($raw);
 	}
 }

@@ -58,10 +58,10 @@ final class Once
 	/** Whether the transaction is open and still has the id. It asks the table only after an error or a rollback. */
 	public function isIntact(): bool
 	{
-		if ($this->setbacks !== $this->status->setbacks() && !$this->session->table->has($this->row)) {
+		if ($this->setbacks !== $this->status->setbacks() && !$this->row->exists($this->session->raw)) {
 			return false;
 		}
 		$this->setbacks = $this->status->setbacks();
-		return $this->session->table->inTransaction();
+		return $this->session->raw->inTransaction();
 	}
 }

@@ -20,19 +20,19 @@ final class TransactionStatus
 
 	private int $setbacks = 0;
 
-	public function __construct(private readonly FenceTable $table)
+	public function __construct(private readonly RawConnection $raw)
 	{
 	}
 
 	/** As the server sees it. */
 	public function isOpen(): bool
 	{
-		if ($this->afterError && $this->table->driver === 'mysql' && $this->table->inTransaction()) {
+		if ($this->afterError && $this->raw->driver === 'mysql' && $this->raw->inTransaction()) {
 			// After a deadlock, PDO believes in the transaction until MySQL's next answer that is no error.
-			Sql::run($this->table->pdo(), 'DO 0');
+			Sql::run($this->raw->pdo(), 'DO 0');
 		}
 		$this->afterError = false;
-		return $this->table->inTransaction();
+		return $this->raw->inTransaction();
 	}
 
 	/** Counts errors and rollbacks: each may have undone earlier writes of the open transaction. */
@@ -78,11 +78,11 @@ final class TransactionStatus
 	public function prepareRollBack(): bool
 	{
 		$this->setbacks++;
-		if ($this->table->driver === 'sqlite' && $this->table->pdo()->inTransaction() && !$this->isOpen()) {
+		if ($this->raw->driver === 'sqlite' && $this->raw->pdo()->inTransaction() && !$this->isOpen()) {
 			// Before PHP 8.4, PDO misses an end that it has not sent, and would believe in the transaction for ever.
-			Sql::run($this->table->pdo(), 'BEGIN');
+			Sql::run($this->raw->pdo(), 'BEGIN');
 		}
-		return !$this->rolledBack || $this->table->pdo()->inTransaction();
+		return !$this->rolledBack || $this->raw->pdo()->inTransaction();
 	}
 
 	/**
@@ -94,7 +94,7 @@ final class TransactionStatus
 	{
 		if ($this->rolledBack && !$isOpen()) {
 			// SQLite's "no transaction is active" would hide why the commit failed.
-			Sql::run($this->table->pdo(), 'BEGIN');
+			Sql::run($this->raw->pdo(), 'BEGIN');
 		}
 		$this->rolledBack = false;
 		$this->setbacks++;

@@ -100,7 +100,7 @@ final class Once
 			$flush();
 		};
 		$hasRun = $fence->session()->onceFor($row, $work, $db->getTransactionNestingLevel(...));
-		$unfinished = $hasRun ? null : $fence->session()->table->markOf($row)?->exception($call->id);
+		$unfinished = $hasRun ? null : $row->readMark($fence->session()->raw)?->exception($call->id);
 		$db->commit();
 		if ($call->hasWritten && $db->isTransactionActive()) {
 			$fence->afterRollback = $caches->evictEntities(...);
@@ -131,12 +131,12 @@ final class Once
 			return;
 		}
 		try {
-			$table = DbalFence::of($this->databases->primary($call->connection), $call->connection)->session()->table;
+			$raw = DbalFence::of($this->databases->primary($call->connection), $call->connection)->session()->raw;
 			// The bus's transaction may have taken the id with it.
-			if (!$table->has($row)) {
+			if (!$row->exists($raw)) {
 				return;
 			}
-			$table->mark($row, Unfinished::AfterCommit);
+			$row->mark($raw, Unfinished::AfterCommit);
 		} catch (Throwable) {
 			// The message has its own failure, which this must not hide.
 		}

@@ -1,0 +1,228 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use Closure;
+use PDO;
+use PDOException;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Dialect\Route;
+use RedisLock\Pdo\Dialect\Session;
+use RedisLock\Pdo\Dialect\Sql;
+use RedisLock\Pdo\Schema;
+use Throwable;
+use WeakReference;
+
+/**
+ * Gets our own statements to the fence table: in one message where the session allows that, past a proxy's replica, and
+ * under a role that may use the table. It knows nothing of claims.
+ *
+ * @internal
+ */
+final class RawConnection
+{
+	/** PostgreSQL skips such a schema without a word. */
+	public const HIDDEN_SCHEMA = 'If it exists, grant the role USAGE on its schema, and put that into search_path';
+
+	public readonly string $driver;
+
+	public readonly Dialect $dialect;
+
+	/** @var WeakReference<PDO> weak, so that the connection closes when its owner drops it */
+	private readonly WeakReference $pdo;
+
+	private Session $session;
+
+	private ?Route $route = null;
+
+	/** Null while no read has reached one. */
+	private ?Replica $replica = null;
+
+	/** The role that made the last claim, once the job has left it. */
+	private ?string $role = null;
+
+	/** No switch of the schema came since. Another role may see other rows, or through "$user" another table. */
+	private bool $roleFitsSchema = false;
+
+	/** @param string $howToCreate the framework's way to create the table */
+	public function __construct(PDO $pdo, private readonly string $table, private readonly string $howToCreate)
+	{
+		$this->pdo = WeakReference::create($pdo);
+		$this->driver = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME);
+		$this->dialect = Dialect::named($this->driver, Schema::validTable($table));
+	}
+
+	public static function isMissing(Throwable $problem): bool
+	{
+		return preg_match('/\[(42P01|42S02)]|no such table/', $problem->getMessage()) === 1;
+	}
+
+	public function pdo(): PDO
+	{
+		return $this->pdo->get() ?? throw new PDOException('The connection is closed');
+	}
+
+	public function uses(PDO $pdo): bool
+	{
+		return $this->pdo->get() === $pdo;
+	}
+
+	public function inTransaction(): bool
+	{
+		$pdo = $this->pdo->get();
+		return $pdo !== null && $this->dialect->inTransaction($pdo);
+	}
+
+	public function cannotLock(): bool
+	{
+		return $this->dialect->cannotLock($this->pdo());
+	}
+
+	public function reachesSameTable(self $other): bool
+	{
+		$identity = static fn (self $one): string =>
+			implode("\n", Sql::rows($one->pdo(), $one->dialect->identity())[0]);
+		return $identity($this) === $identity($other);
+	}
+
+	public function session(): Session
+	{
+		return $this->session ??= $this->dialect->session($this->pdo());
+	}
+
+	/**
+	 * @param list<string> $statements
+	 * @return int on MySQL: the number of rows that the first has changed
+	 */
+	public function send(array $statements): int
+	{
+		// Pgpool-II sends a batch to the primary alone. A COMMIT in it would leave the replica's transaction open.
+		if ($statements !== [] && $this->session()->canBatch && $this->replica === null) {
+			return Sql::run($this->pdo(), implode('; ', $statements));
+		}
+		return array_map(fn (string $statement): int => Sql::run($this->pdo(), $statement), $statements)[0] ?? 0;
+	}
+
+	/** @param list<string> $statements */
+	public function sendIfPossible(array $statements): void
+	{
+		try {
+			foreach ($statements as $statement) {
+				Sql::run($this->pdo(), $statement);
+			}
+		} catch (PDOException) {
+			// The connection or the transaction is lost, and its settings with it.
+		}
+	}
+
+	/** @param list<string> $then */
+	public function rollBack(array $then = []): void
+	{
+		try {
+			if ($this->driver === 'sqlite' && $this->pdo()->inTransaction()) {
+				$this->pdo()->rollBack();
+			} else {
+				$this->send(['ROLLBACK', ...$then]);
+			}
+		} catch (PDOException) {
+			// The first error has ended the transaction or the connection, and is the one to report.
+			$this->sendIfPossible($then);
+		}
+	}
+
+	public function missingOr(Throwable $problem): Throwable
+	{
+		$hint = $this->driver === 'pgsql' ? '. ' . self::HIDDEN_SCHEMA : '';
+		return $problem instanceof PDOException && self::isMissing($problem)
+			? new CannotFenceException("The table $this->table is missing: $this->howToCreate$hint", 0, $problem)
+			: $problem;
+	}
+
+	/** Unless hasRoute(), it asks the server, and must be called outside a transaction. */
+	public function route(): Route
+	{
+		if ($this->route === null) {
+			// First, because a proxy may keep a session on the primary after its first batch.
+			$this->session();
+			$this->route = $this->dialect->route($this->pdo());
+			$this->replica ??= $this->route->readsReplica ? new Replica($this->pdo(), $this->dialect) : null;
+		}
+		return $this->route;
+	}
+
+	public function hasRoute(): bool
+	{
+		return $this->route !== null;
+	}
+
+	public function hasReplica(): bool
+	{
+		return $this->replica !== null;
+	}
+
+	/** After a claim has committed: returns when the reads of this connection see it. */
+	public function awaitReplica(string $resource, int $fence): void
+	{
+		$this->route();
+		$this->replica?->await($this->pdo(), $resource, $fence);
+	}
+
+	/** The name of the table may mean another one from now on. */
+	public function schemaChanged(): void
+	{
+		$this->route = null;
+		$this->roleFitsSchema = false;
+	}
+
+	/** The job is about to take a role that may have no right to the table. */
+	public function rememberRole(): void
+	{
+		if ($this->role === null) {
+			$this->role = $this->dialect->role($this->pdo());
+			$this->roleFitsSchema = true;
+		}
+	}
+
+	public function forgetRole(): void
+	{
+		$this->role = null;
+		$this->roleFitsSchema = false;
+	}
+
+	public function hasLeftRole(): bool
+	{
+		return $this->role !== null;
+	}
+
+	/**
+	 * @template T
+	 * @param Closure(): T $work uses the table. Outside a transaction it only reads
+	 * @param bool $isCheck it looks for a claim, and so needs the table that has it. An id goes to the role's own
+	 * @param bool $mayHaveOtherRole also if we have seen no change of the role
+	 * @return T
+	 */
+	public function withRights(Closure $work, bool $isCheck = false, bool $mayHaveOtherRole = false): mixed
+	{
+		[$before, $after] = $this->role !== null || $mayHaveOtherRole ? $this->switchOfRole($isCheck) : [[], []];
+		if ($before !== [] && !$this->inTransaction()) {
+			[$before, $after] = [['BEGIN', ...$before], ['ROLLBACK']];
+		}
+		try {
+			$this->send($before);
+			return $work();
+		} finally {
+			$this->sendIfPossible($after);
+		}
+	}
+
+	/**
+	 * @param bool $isCheck as for withRights()
+	 * @return array{list<string>, list<string>} what takes a role with rights to the table, and what undoes it
+	 */
+	public function switchOfRole(bool $isCheck): array
+	{
+		return $this->dialect->aroundCheck($this->role, always: $isCheck && $this->roleFitsSchema);
+	}
+}
