@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Writes;
 
+use Closure;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\NotInTransactionException;
 
@@ -30,38 +31,75 @@ final class Once
 	private int $setbacks;
 
 	public function __construct(
-		public readonly FencedConnection $session,
+		private readonly RawConnection $raw,
 		private readonly TransactionStatus $status,
 		private readonly IdRow $row,
 	) {
 		$this->setbacks = $status->setbacks();
 	}
 
-	/** @param FencedConnection $session has the same name as ours. After a reconnect it is another one */
-	public function allow(Statement $statement, FencedConnection $session): void
+	/**
+	 * @param Closure(): int $level the framework's count of open transactions
+	 * @param Closure(): mixed $unguard ends the calls of allow(), however the callback ends
+	 */
+	public function run(callable $callback, Closure $level, Closure $unguard): void
 	{
+		$before = $level();
+		try {
+			OnExit::guard($callback, $unguard);
+		} finally {
+			$unguard();
+			if ($level() === 0 && $this->raw->inTransaction()) {
+				// The framework has replaced this session. While its PDO object lives, the retry would wait for the id.
+				$this->raw->rollBack();
+			}
+		}
+		if ($level() > $before) {
+			throw new CannotFenceException('The callback of once() has left a transaction open');
+		}
+		if ($level() !== $before || !$this->isIntact()) {
+			throw new NotInTransactionException(self::ENDED);
+		}
+	}
+
+	/**
+	 * @param Statement|null $statement null: commit()
+	 * @param RawConnection $session has the same name as ours. After a reconnect it is another one
+	 */
+	public function allow(?Statement $statement, RawConnection $session): void
+	{
+		$isOurs = $session === $this->raw;
+		if ($statement === null || $statement->kind === StatementKind::Commit) {
+			if ($isOurs && !Signals::isHandling()) {
+				// A framework takes a failed commit for the end of the transaction.
+				$this->raw->rollBack();
+				$this->status->commitRefused();
+				throw new NotInTransactionException(self::ENDED);
+			}
+			return;
+		}
 		if ($statement->kind === StatementKind::Read || $statement->kind === StatementKind::Rollback) {
 			return;
 		}
-		if ($session === $this->session && $statement->mayCommit() && $this->isIntact()) {
+		if ($isOurs && $statement->mayCommit() && $this->isIntact()) {
 			throw new CannotFenceException(
 				'This statement may commit a part of the writes of once(). Run it before or after once()',
 			);
 		}
 		// Laravel's timeout rolls back in a signal handler, and lets the job record its failure there.
-		if (($session !== $this->session || !$this->isIntact()) && !Signals::isHandling()) {
-			throw new NotInTransactionException($session === $this->session ? self::ENDED : 'This write would commit '
+		if ((!$isOurs || !$this->isIntact()) && !Signals::isHandling()) {
+			throw new NotInTransactionException($isOurs ? self::ENDED : 'This write would commit '
 				. 'apart from once(), because the connection was replaced or has a second session');
 		}
 	}
 
 	/** Whether the transaction is open and still has the id. It asks the table only after an error or a rollback. */
-	public function isIntact(): bool
+	private function isIntact(): bool
 	{
-		if ($this->setbacks !== $this->status->setbacks() && !$this->row->exists($this->session->raw)) {
+		if ($this->setbacks !== $this->status->setbacks() && !$this->row->exists($this->raw)) {
 			return false;
 		}
 		$this->setbacks = $this->status->setbacks();
-		return $this->session->raw->inTransaction();
+		return $this->raw->inTransaction();
 	}
 }
