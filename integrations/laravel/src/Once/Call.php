@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Once;
 
 use Illuminate\Database\Connection;
+use Illuminate\Support\Facades\Log;
 use PDO;
 use PDOException;
 use RedisLock\Laravel\LockStores;
@@ -14,6 +15,7 @@ use RedisLock\Laravel\Writes\PdoSwitch;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Writes\OnceLog;
 use RedisLock\Pdo\Writes\OnExit;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\Unfinished;
@@ -36,10 +38,10 @@ final class Call
 	/** That of the id, if it was there. */
 	private ?Unfinished $mark = null;
 
-	private function __construct(private readonly Connection $db, private readonly IdRow $row)
+	private function __construct(private readonly Connection $db, private readonly IdRow $row, OnceLog $log)
 	{
 		$this->level = $db->transactionLevel();
-		$this->warnings = new Warnings(ConnectionName::of($db));
+		$this->warnings = new Warnings(ConnectionName::of($db), $log);
 		$this->afterCommit = new AfterCommit($db, $row);
 	}
 
@@ -65,12 +67,15 @@ final class Call
 		$claim = array_reverse(Scope::claimsOn($name))[0] ?? null;
 		$row = new IdRow($id, $claim?->fence, $claim === null ? self::prefix() : $claim->prefix);
 		FencedWrites::prepare();
-		$call = new self($db, $row);
+		$log = new OnceLog($id, static fn (string $level, string $line, array $data) => Log::$level($line, $data));
+		$call = new self($db, $row, $log);
 		$scope = Scope::open([], [$name]);
-		$end = static function () use ($call, $scope, $db, $id): void {
+		$end = static function () use ($call, $scope, $db, $log): void {
 			$scope->close();
 			PdoSwitch::offIfUnused($db);
-			$call->warnings->log($id);
+			// exit() skips the finally block of watch().
+			$call->warnings->stopWatching();
+			$log->flush();
 		};
 		$onExit = static function () use ($call, $end): void {
 			$call->rollBack();
@@ -83,7 +88,8 @@ final class Call
 			$end();
 		}
 		if (!$hasRun) {
-			Warnings::logSkip($id, $call->mark);
+			// Only a job's last call fails it. One that works in pages skips the marks of release() by design.
+			$log->skipped($call->mark === Unfinished::Released ? null : $call->mark);
 		}
 		LastCall::record($claim, $id, $call->mark);
 		return $hasRun;

@@ -17,16 +17,6 @@ final class Once
 	public const ENDED = 'The transaction of once() has ended inside its callback. Do not commit or roll it back '
 		. 'there, and let database errors pass';
 
-	/** The frameworks log these three, with the id as context. */
-	public const SKIPPED = 'once() has skipped an id that was there';
-
-	/** With the name of the job or message, and the framework's own remedy. */
-	public const EARLY_PUSH = '%s was queued before once() had committed, so it may run too early, or twice. '
-		. 'Dispatch it after once(), whatever that returns, and give it an id of its own. %s';
-
-	public const OTHER_CONNECTION = 'The callback of once() has written on the connection "%s", where a retry can '
-		. 'repeat the write. Pass that connection to once(), or wrap the write in Unfenced::run() if it may repeat';
-
 	/** The session's number of setbacks when the id was last seen. */
 	private int $setbacks;
 

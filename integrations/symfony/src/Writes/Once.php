@@ -100,15 +100,15 @@ final class Once
 			$flush();
 		};
 		$hasRun = $fence->session()->onceFor($row, $work, $db->getTransactionNestingLevel(...));
-		$unfinished = $hasRun ? null : $row->readMark($fence->session()->raw)?->exception($call->id);
+		$mark = $hasRun ? null : $row->readMark($fence->session()->raw);
 		$db->commit();
 		if ($call->hasWritten && $db->isTransactionActive()) {
 			$fence->afterRollback = $caches->evictEntities(...);
 		}
 		if (!$hasRun) {
-			$call->logSkip($unfinished);
+			$call->log->skipped($mark);
 		}
-		$this->reportToMessage($call, $row, $unfinished);
+		$this->reportToMessage($call, $row, $mark?->exception($call->id));
 		return $hasRun;
 	}
 
@@ -140,7 +140,7 @@ final class Once
 		} catch (Throwable) {
 			// The message has its own failure, which this must not hide.
 		}
-		$call->log('warning', self::DROPPED);
+		$call->log->write('warning', self::DROPPED);
 	}
 
 	private function undo(Connection $db, OnceCall $call, int $level): void

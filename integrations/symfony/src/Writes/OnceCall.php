@@ -9,14 +9,13 @@ use LogicException;
 use Psr\Log\LoggerInterface;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Writes\Claim;
-use RedisLock\Pdo\Writes\Once as Texts;
+use RedisLock\Pdo\Writes\OnceLog;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\Statement;
 use RedisLock\Pdo\Writes\StatementKind;
-use Throwable;
 
 /**
- * One call of once(): its scope, what its callback has done, and the log lines for what its transaction does not cover.
+ * One call of once(): its scope, what its callback has done, and what its transaction does not cover.
  *
  * @internal
  */
@@ -33,6 +32,8 @@ final class OnceCall
 	/** The messages that the callback has dispatched with DispatchAfterCurrentBusStamp, and that have not gone out. */
 	public int $deferred = 0;
 
+	public readonly OnceLog $log;
+
 	private readonly Scope $scope;
 
 	private mixed $pdo = null;
@@ -40,17 +41,15 @@ final class OnceCall
 	/** The class of a message that doctrine:// is about to insert. The next write shows on which connection. */
 	private ?string $sending = null;
 
-	/** @var array<string, true> by their text */
-	private array $warnings = [];
-
 	/** @param array<Claim> $claims */
 	public function __construct(
 		public readonly string $id,
 		public readonly string $connection,
 		array $claims,
 		private readonly Databases $databases,
-		private readonly ?LoggerInterface $logger,
+		?LoggerInterface $logger,
 	) {
+		$this->log = new OnceLog($id, static fn (mixed ...$line) => $logger?->log(...$line));
 		$this->scope = Scope::open($claims, [$connection]);
 	}
 
@@ -104,37 +103,16 @@ final class OnceCall
 		if ($isToDatabase) {
 			$this->sending = $class;
 		} else {
-			$remedy = "Or route it to doctrine://$this->connection, which commits with once()";
-			$this->warnings[sprintf(Texts::EARLY_PUSH, $class, $remedy)] = true;
+			$this->log->pushedEarly($class, "Or route it to doctrine://$this->connection, which commits with once()");
 		}
 	}
 
-	public function logSkip(?Throwable $unfinished): void
-	{
-		$this->log('info', Texts::SKIPPED);
-		if ($unfinished !== null) {
-			$this->log('warning', $unfinished->getMessage());
-		}
-	}
-
-	/** The warnings wait for this, because a log in the database would be rolled back with the callback. */
 	public function end(): void
 	{
 		$this->scope->close();
 		unset(self::$running[spl_object_id($this)]);
-		[$warnings, $this->warnings, $this->pdo] = [$this->warnings, [], null];
-		foreach (array_keys($warnings) as $warning) {
-			$this->log('warning', $warning);
-		}
-	}
-
-	public function log(string $level, string $line): void
-	{
-		try {
-			$this->logger?->log($level, $line, ['id' => $this->id]);
-		} catch (Throwable) {
-			// A log that fails must not change the outcome.
-		}
+		$this->pdo = null;
+		$this->log->flush();
 	}
 
 	private function warnOfWrite(Statement $statement, mixed $native): void
@@ -142,7 +120,7 @@ final class OnceCall
 		if ($this->sending !== null) {
 			$this->beforeSend($this->sending, isToDatabase: false);
 		} elseif (!in_array($statement->table(), $this->databases->unfencedTables, true)) {
-			$this->warnings[sprintf(Texts::OTHER_CONNECTION, $this->databases->nameOf($native))] = true;
+			$this->log->wroteOn($this->databases->nameOf($native));
 		}
 	}
 }

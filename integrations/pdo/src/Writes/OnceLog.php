@@ -1,0 +1,66 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use Closure;
+use Throwable;
+
+/**
+ * What both frameworks log about one call of once(). Each line has the id as its context.
+ *
+ * @internal
+ */
+final class OnceLog
+{
+	private const EARLY_PUSH = '%s was queued before once() had committed, so it may run too early, or twice. '
+		. 'Dispatch it after once(), whatever that returns, and give it an id of its own. %s';
+
+	private const OTHER_CONNECTION = 'The callback of once() has written on the connection "%s", where a retry can '
+		. 'repeat the write. Pass that connection to once(), or wrap the write in Unfenced::run() if it may repeat';
+
+	/** @var array<string, true> by their text */
+	private array $pending = [];
+
+	/** @param Closure(string, string, array{id: string}): mixed $logger has the arguments of PSR-3's log() */
+	public function __construct(private readonly string $id, private readonly Closure $logger)
+	{
+	}
+
+	/** @param string $name of the job or message */
+	public function pushedEarly(string $name, string $remedy): void
+	{
+		$this->pending[sprintf(self::EARLY_PUSH, $name, $remedy)] = true;
+	}
+
+	public function wroteOn(string $otherConnection): void
+	{
+		$this->pending[sprintf(self::OTHER_CONNECTION, $otherConnection)] = true;
+	}
+
+	/** Those two warnings wait for this, because a log in the database would be rolled back with the callback. */
+	public function flush(): void
+	{
+		[$warnings, $this->pending] = [$this->pending, []];
+		foreach (array_keys($warnings) as $warning) {
+			$this->write('warning', $warning);
+		}
+	}
+
+	public function skipped(?Unfinished $mark): void
+	{
+		$this->write('info', 'once() has skipped an id that was there');
+		if ($mark !== null) {
+			$this->write('warning', $mark->exception($this->id)->getMessage());
+		}
+	}
+
+	public function write(string $level, string $line): void
+	{
+		try {
+			($this->logger)($level, $line, ['id' => $this->id]);
+		} catch (Throwable) {
+			// A log that fails must not change the outcome.
+		}
+	}
+}
