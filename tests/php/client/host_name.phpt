@@ -34,7 +34,7 @@ while ($file = @fopen('/dev/null', 'r')) {
 	$taken[] = $file;
 }
 for ($free = 0; $free < 3; $free++) {
-	throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client('redis://no-such-host.invalid:1'))->inspect('job'), "$free descriptors left", 'redis://no-such-host.invalid:1', 'Too many open files');
+	throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client('redis://no-such-host.invalid:1'))->inspect('job'), "$free descriptors left", 'redis://no-such-host.invalid:1', posix_strerror(24 /* EMFILE */));
 	array_pop($taken);
 }
 $taken = [];
