@@ -188,7 +188,10 @@ final class Execution
 			if ($this->isInTransaction() && str_contains($text, '[25006]')) {
 				$this->hasTriedToWrite = true;
 			}
-			if ($this->isInTransaction() && (preg_match(self::ENDED_BY_MYSQL, $text) || $this->database->isAborted())) {
+			// The failed rollback to a savepoint can hide the deadlock that has ended the transaction.
+			$hasEnded = preg_match(self::ENDED_BY_MYSQL, $text)
+				|| ($this->outcome->mayLoseCount && preg_match('/1305 SAVEPOINT/', $text));
+			if ($this->isInTransaction() && ($hasEnded || $this->database->isAborted())) {
 				$this->transactions->isLost = true;
 				$this->excuse(Excuse::WentOn);
 			}
