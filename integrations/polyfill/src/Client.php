@@ -48,8 +48,7 @@ final class Client implements LockProvider
 	{
 		$place = Place::of($this);
 		$keys = Keys::of($place->prefix, $name);
-		// The largest fence matches every acquisition.
-		return $place->renew($keys, Check::token($token), Check::lease($ttl), 0, true, PHP_INT_MAX) !== null;
+		return $place->renew($keys, Check::token($token), Check::lease($ttl), 0, true, Place::ANY_FENCE) !== null;
 	}
 
 	public function initializeQuorum(): void
