@@ -40,7 +40,7 @@ $worker->end();
 $names = array_map(fn (int $i) => "job $i", range(1, 8));
 $forget();
 $begun = hrtime(true);
-$traffic = new Traffic($first, [$first->tcpDsn()], $names);
+$traffic = new Traffic($first, [$first->tcpDsn()], $names, ['timeout' => 10.0]);
 for ($moves = 0; $moves < 40; $moves++) {
 	$cluster->moveSlot(lock_key($names[$moves % 8]));
 	usleep(50_000);

@@ -23,7 +23,7 @@ wait_until_free('job', $master->connect(), 10.0);
 $replica = $replicaOf($master->port);
 $hears($master, $replica);
 $lock = (new RedisLock\Client($none, prefix()))->lock('job', 60.0);
-check($lock->acquire() > 0, 'acquired');
+check($lock->acquire(20.0) > 0, 'acquired');
 same($lock->token(), $replica->connect()->must('GET', lock_key('job')), 'the replica has it');
 $token = $lock->detach();
 $replica->signal('STOP');
