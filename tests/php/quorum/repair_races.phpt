@@ -50,10 +50,22 @@ same(0, $quorum->held('forced later'), 'the commit finds no reservation');
 
 $lock = repairing('released', 'reserve');
 check($lock->release(), 'release() before the reservation');
+// Without a lock the thread closes its connection. A reply that crossed that would reset it, and lose the cancellation.
+$proxy->waitClients(1);
 $proxy->release();
 $proxy->waitQuiet();
 $quorum->waitHeld(0, 'released');
-check($other->lock('released')->acquire() > 0, 'the thread cancels its reservation');
+check($other->lock('released')->acquire() > 0, 'the thread cancels its reservation before it closes');
+
+$kept = $holder->lock('kept', 100.0, renewFor: 600.0);
+$kept->acquire(5.0);
+$lock = repairing('released beside another', 'reserve');
+check($lock->release(), 'release() before the reservation, while the thread has another lock');
+$proxy->release();
+$proxy->waitQuiet();
+$quorum->waitHeld(0, 'released beside another');
+check($other->lock('released beside another')->acquire() > 0, 'the thread cancels its reservation');
+$kept->release();
 
 $lock = repairing('released later', 'commit');
 check($lock->release(), 'release() before the commit');
@@ -63,4 +75,4 @@ between(-2, 40_001, $quorum->leases('released later')[2], 'the copy ends with it
 check($other->lock('released later')->acquire(5.0) > 0, 'and it keeps nobody out');
 done();
 --EXPECT--
-9 checks passed
+11 checks passed
