@@ -334,29 +334,28 @@ static int64_t rank(const store_key *key, store_text text)
 	return is(text, "-1") ? key->item_count - 1 : number(text);
 }
 
-/* A range of ranks; with scores only ZRANGE 0 0 WITHSCORES, ZRANGE -1 -1 WITHSCORES. */
+/* A range of ranks, with or without scores. */
 static store_result range(store *store, const store_text *arguments, int count)
 {
-	static store_text texts[STORE_ITEMS];
+	static store_text texts[2 * STORE_ITEMS];
+	static char scores[STORE_ITEMS][24];
 	const store_key *key = store_find(store, arguments[1]);
+	const bool with_scores = count == 5 && is(arguments[4], "WITHSCORES");
 	store_result result = {.kind = STORE_ARRAY, .texts = texts};
 
+	if (count != 4 && !with_scores) {
+		stop("this range of", arguments[1]);
+	}
 	if (key == NULL) {
 		return result;
 	}
-	if (count == 5 && is(arguments[4], "WITHSCORES") && store_same(arguments[2], arguments[3])) {
-		const store_item *item = &key->items[is(arguments[2], "0") ? 0 : key->item_count - 1];
-
-		texts[0] = (store_text) {item->text, strlen(item->text)};
-		texts[1] = score_text(item->score);
-		result.integer = 2;
-		return result;
-	}
-	if (count != 4) {
-		stop("this range of", arguments[1]);
-	}
 	for (int64_t i = rank(key, arguments[2]); i < key->item_count && i <= rank(key, arguments[3]); i++) {
 		texts[result.integer++] = (store_text) {key->items[i].text, strlen(key->items[i].text)};
+		if (with_scores) {
+			const store_text score = score_text(key->items[i].score);
+
+			texts[result.integer++] = (store_text) {memcpy(scores[i], score.data, score.length), score.length};
+		}
 	}
 	return result;
 }
