@@ -70,7 +70,10 @@ static bool is_given_back(store_text token)
 
 bool rules_is_valid(const process *process)
 {
-	return process->relies && !process->superseded && process->lock.token != NULL
+	if (process->superseded || (process->superseded_fence != 0 && process->superseded_fence == process->lock.fence)) {
+		return false;
+	}
+	return process->relies && process->lock.token != NULL
 		&& keeping_valid_until(process) > process_clock(process) && !is_given_back(token_of(process));
 }
 
@@ -221,7 +224,8 @@ void rules_operation_begins(process *process, operation_kind kind, int64_t wait_
 	if (kind == OPERATION_RELEASE || kind == OPERATION_ABANDON) {
 		process->relies = false;
 	}
-	if (kind == OPERATION_ACQUIRE || kind == OPERATION_ATTACH) {
+	if (process->superseded && (kind == OPERATION_ACQUIRE || kind == OPERATION_ATTACH)) {
+		process->superseded_fence = process->lock.fence;
 		process->superseded = false;
 	}
 	if (wait_us > 0) {
