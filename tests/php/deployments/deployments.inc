@@ -161,6 +161,10 @@ class ClusterDeployment extends Deployment
 		foreach ($this->cluster->nodes as $node) {
 			$redis = $node->connect();
 			foreach ($this->cluster->nodes as $other) {
+				// Redis 6.2 tells the others its new port, but lists itself under the old one until it restarts.
+				if ($other === $node && redis_is_before('7.0')) {
+					continue;
+				}
 				$knows = fn () => str_contains($redis->must('CLUSTER', 'NODES'), ":$other->port@");
 				wait_until($knows, 'all know the new ports', every: 0.03);
 			}
