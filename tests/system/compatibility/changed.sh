@@ -28,7 +28,7 @@ is_restyled() {
 			cmp -s <(cat "$2/$1" 2>/dev/null) <(git -C "$2" show "$commit:$1" 2>/dev/null); then
 			return 0
 		fi
-	done < <(grep -v '^#' "$2/.git-blame-ignore-revs")
+	done < <(grep -sv '^#' "$2/.git-blame-ignore-revs")
 	return 1
 }
 
