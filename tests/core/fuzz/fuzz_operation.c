@@ -185,6 +185,8 @@ static rl_status inspect(void)
 	rl_status status = rl_inspect(client, &lock.keys, &inspection, &error);
 
 	rl_buffer_free(&inspection.token);
+	rl_buffer_free(&inspection.holders);
+	rl_buffer_free(&inspection.details);
 	return status;
 }
 
