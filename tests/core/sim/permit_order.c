@@ -17,6 +17,7 @@ typedef struct waiter {
 	int heaviest;     /* of this waiter and those before it */
 	unsigned earlier; /* a bit for each process before it */
 	bool waits;
+	bool behind_lost_ticket;
 	bool behind_reader; /* later readers may enter together with that one */
 } waiter;
 
@@ -24,12 +25,15 @@ static waiter waiters[SIM_CLIENTS];
 static int limit;
 /* Since when each weight has fitted. It may be in the future. */
 static int64_t fits_since[MOST_WEIGHT + 1];
+/* When a call was last interrupted so early that it may not have known its ticket. Its entry stays, like a dead one. */
+static int64_t ticket_lost_at;
 
 void permit_order_begin(int permits)
 {
 	memset(waiters, 0, sizeof(waiters));
 	memset(fits_since, 0, sizeof(fits_since));
 	limit = permits;
+	ticket_lost_at = -1;
 }
 
 /* Calls closer together than this can reach the server in either order. */
@@ -59,6 +63,7 @@ static void put_behind(waiter *later, int id)
 void permit_order_arrive(const process *caller, int weight)
 {
 	waiters[caller->id] = (waiter) {.waits = true, .weight = weight, .heaviest = weight, .arrived = sim_now};
+	waiters[caller->id].behind_lost_ticket = ticket_lost_at >= 0 && sim_now - ticket_lost_at < 2 * SIM_S;
 	for (int i = 0; i < SIM_CLIENTS; i++) {
 		if (i != caller->id && waiters[i].waits) {
 			put_behind(&waiters[caller->id], i);
@@ -87,6 +92,9 @@ static void check(const process *caller, const waiter *self)
 			allowed += 500 * SIM_MS;
 		}
 	}
+	if (self->behind_lost_ticket) {
+		allowed += 500 * SIM_MS;
+	}
 	if (self->overtaken_at != 0 && sim_now - self->overtaken_at > margin() && !self->behind_reader) {
 		sim_break("order: a later caller passed c%d at %.6f", caller->id, (double) self->overtaken_at / SIM_S);
 	} else if (idle > allowed) {
@@ -100,6 +108,12 @@ void permit_order_depart(const process *caller, rl_status status)
 
 	/* The entry of a dead waiter stays in the queue. */
 	self->waits = caller->dead;
+	if (status == RL_INTERRUPTED && sim_now - self->arrived <= margin()) {
+		ticket_lost_at = sim_now;
+		for (int i = 0; i < SIM_CLIENTS; i++) {
+			waiters[i].behind_lost_ticket |= (waiters[i].earlier >> caller->id & 1U) != 0;
+		}
+	}
 	if ((status == RL_OK || status == RL_NO) && is_calm(self->arrived) && is_well(caller, self->arrived)) {
 		check(caller, self);
 	}
