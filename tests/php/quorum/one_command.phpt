@@ -90,16 +90,23 @@ foreach ($quorum->all() as $i) {
 // A new connection: log-in and run_id in one go, once.
 $quorum->forgetCalls();
 $worker = new Worker(<<<'PHP'
-	$client = new RedisLock\Client($argument, prefix());
+	$client = new RedisLock\Client($argument, prefix(), connectTimeout: 60.0, timeout: 60.0);
+	$lock = $client->lock('first', 60.0);
+	tell($lock->acquire() > 0);
+	hear();
 	foreach (range(1, 20) as $i) {
-		$lock = $client->lock('first', 60.0);
-		$lock->acquire() > 0 && $lock->release() || tell("cycle $i failed");
-		usleep(5000);
+		if (!$lock->release() || $lock->acquire() === null) {
+			tell("cycle $i failed");
+		}
 	}
 	tell('end');
 	hear();
 	PHP, $quorum->dsns());
-same('end', $worker->hear(), 'another process');
+same(true, $worker->hear(), 'another process');
+// Until a node has answered, each script that is sent to it has to ask.
+$quorum->waitHeld(5, 'first');
+$worker->tell('go on');
+same('end', $worker->hear(), 'its cycles');
 // The client asks, and so does its first script, which is sent before the answer is there.
 same(array_fill(0, 5, ['info' => 2]), $quorum->calls(['info']), 'asks each server who it is at first contact only');
 $worker->tell('end');
@@ -107,4 +114,4 @@ $worker->end();
 done();
 ?>
 --EXPECT--
-91 checks passed
+92 checks passed
