@@ -14,11 +14,13 @@ const SIT_OUT = 180;
 $left = function (?string $message): ?int {
 	return preg_match('/^(\S+): ' . SITS_OUT . ' (\d+) s; for a new deployment call initializeQuorum\(\)$/', (string) $message, $match) ? (int) $match[2] : null;
 };
-$sits_out = function (Quorum $quorum, RedisLock\Client $client, array $which, string $what) use ($left): void {
+/** The least that is left of a time to sit out which began after that moment. */
+$least = fn (int $moment): float => SIT_OUT - 1 - (hrtime(true) - $moment) / 1e9;
+$sits_out = function (Quorum $quorum, RedisLock\Client $client, array $which, int $lostAt, string $what) use ($left, $least): void {
 	$nodes = $client->inspect('job')['nodes'];
 	foreach ($quorum->all() as $i) {
 		if (in_array($i, $which, true)) {
-			between(SIT_OUT - 30, SIT_OUT, $left($nodes[$quorum->address($i)]), "$what: inspect() says that node $i sits out, and how long");
+			between($least($lostAt), SIT_OUT, $left($nodes[$quorum->address($i)]), "$what: inspect() says that node $i sits out, and how long");
 		} else {
 			same(null, $nodes[$quorum->address($i)], "$what: inspect() says that nothing is wrong with node $i");
 		}
@@ -39,9 +41,11 @@ foreach ($lose as $what => $lost) {
 
 	// The classic hole: a lock on three nodes, one of them forgets it, and the other two have never heard of it.
 	$quorum->stop(3, 4);
-	$holder = $client->lock('job', 30.0);
+	// The longest lease: each of the attempts below is a split vote, which takes long on a busy machine.
+	$holder = $client->lock('job', 120.0);
 	$fence = $holder->acquire();
 	$quorum->waitHeld(3, 'job', [0, 1, 2]);
+	$lostAt = hrtime(true);
 	$lost($quorum, 2);
 	$quorum->cont(3, 4);
 	// What was under way to those two gets there now, so they forget it too: as if they had been cut off.
@@ -59,13 +63,13 @@ foreach ($lose as $what => $lost) {
 		}
 	}
 	// What the last attempt was granted is given back behind it, and acquire() does not wait for that. inspect() does.
-	$sits_out($quorum, $client, [2], $what);
+	$sits_out($quorum, $client, [2], $lostAt, $what);
 	same(['held', 'held', null, null, null], array_map(fn (?string $token) => $token === null ? null : 'held', $quorum->tokens('job')), "$what: and the node that lost its memory granted nothing");
 	$quorum->kill(0, 1);
 	$thrown = quorum_error(array_map($quorum->address(...), [0, 1, 2]), fn () => $other->acquire(), "$what: two that knew of it are gone");
 	check(str_contains((string) $thrown?->getMessage(), count($thrown->errors) . ' of 5'), "$what: the message says how many", thrown: $thrown);
 	$error = $thrown?->errors[$quorum->address(2)] ?? null;
-	check($error instanceof RedisLock\ServerException && $left($error->getMessage()) > SIT_OUT - 30, "$what: with the node that sits out among the errors", error: $error);
+	check($error instanceof RedisLock\ServerException && $left($error->getMessage()) >= $least($lostAt), "$what: with the node that sits out among the errors", error: $error);
 
 	// The time to sit out goes on, and does not begin anew.
 	$until = explode(' ', $quorum->look(2)->must('GET', $quorum->nodeKey()))[1];
@@ -118,6 +122,7 @@ for ($i = 0; $i < 3; $i++) {
 $last = $lock->fence();
 $lock->acquire();
 $quorum->waitHeld(3, 'job');
+$lostAt = hrtime(true);
 $quorum->kill(0);
 $quorum->boot(0);
 same(['0', (string) $old], [explode(' ', $quorum->look(0)->must('GET', $quorum->nodeKey()))[1], $quorum->fences('job')[0]], 'snapshot: it says that it is in service, and has an old fence');
@@ -126,7 +131,7 @@ same(null, $quorum->tokens('job')[0], 'snapshot: it knows nothing of the lock th
 $quorum->kill(1);
 $other = $client->lock('job', 30.0);
 $thrown = quorum_error(array_map($quorum->address(...), [0, 1]), fn () => $other->acquire(), 'snapshot: it sits out all the same');
-between(SIT_OUT - 30, SIT_OUT, $left($thrown->errors[$quorum->address(0)]->getMessage()), 'snapshot: for the whole time');
+between($least($lostAt), SIT_OUT, $left($thrown->errors[$quorum->address(0)]->getMessage()), 'snapshot: for the whole time');
 same(null, $quorum->tokens('job', [0])[0], 'snapshot: it grants nothing');
 // When it takes part again, its fences are larger than all from before, whatever it stores and whatever clients propose.
 $quorum->boot(1);
