@@ -21,6 +21,8 @@ $start = fn (array $options = []) => RedisServer::start($options, tcp: true);
 $nodes = [$start(), $start(), $start()];
 [$watched, $cluster, $replica] = [new Watched(), new Cluster(), $start()];
 $lonely->connect()->must('CONFIG', 'SET', 'repl-diskless-sync-delay', '0');
+// By default Redis ends a WAIT up to 100 ms late, and after 150 ms the failure is "no answer in time".
+$lonely->connect()->must('CONFIG', 'SET', 'hz', '200');
 $replica->connect()->must('REPLICAOF', '127.0.0.1', $lonely->port);
 wait_until(fn () => is_replicated($replica->connect()) && is_replicated($lonely->connect()), 'the replica is there');
 $quorum = new Client(array_map(fn (RedisServer $node) => $node->dsn(), $nodes), prefix());
