@@ -8,13 +8,14 @@ use RedisLock\Symfony\Messenger\Locked;
 use RedisLock\Symfony\Messenger\LockedMessage;
 use RedisLock\Symfony\Messenger\Requirements;
 use ReflectionClass;
+use Symfony\Component\DependencyInjection\Argument\IteratorArgument;
 use Symfony\Component\DependencyInjection\ChildDefinition;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Exception\LogicException;
 
 /**
- * Refuses a handler that names a lock. Only a message can, so that handler would run without one.
+ * Refuses a handler that names a lock while its message names none. Only a message's lock counts.
  *
  * @internal
  */
@@ -25,7 +26,7 @@ final class HandlersPass implements CompilerPassInterface
 		if (!$container->has(Requirements::class)) {
 			return;
 		}
-		$messages = self::handledTypes($container);
+		$messages = array_keys([...self::descriptors($container)]);
 		foreach (array_keys($container->findTaggedServiceIds('messenger.message_handler')) as $id) {
 			$definition = $container->getDefinition($id);
 			while ($definition->getClass() === null && $definition instanceof ChildDefinition) {
@@ -33,47 +34,75 @@ final class HandlersPass implements CompilerPassInterface
 			}
 			$class = $container->getParameterBag()->resolveValue($definition->getClass());
 			$handler = $container->getReflectionClass($class, false);
-			$place = $handler === null ? null : self::misplacedLock($handler, $messages);
-			if ($place !== null) {
-				throw new LogicException("The message handler \"$id\" would run without a lock: $place has no effect "
-					. 'on a handler. Move it to the class of the message.');
+			foreach ($handler === null ? [] : self::misplacedLocks($handler, $messages) as $place => $method) {
+				$handled = self::messagesOf($container, $id);
+				if (!self::areLocked($handled[$method] ?? array_merge(...array_values($handled)))) {
+					throw new LogicException("The message handler \"$id\" would run without a lock: $place has no "
+						. 'effect on a handler. Move it to the class of the message.');
+				}
 			}
 		}
 	}
 
-	/** @return list<string> */
-	private static function handledTypes(ContainerBuilder $container): array
+	/** @return iterable<string, mixed> each type of message with the descriptors of its handlers, once for each bus */
+	private static function descriptors(ContainerBuilder $container): iterable
 	{
-		$types = [];
 		foreach (array_keys($container->findTaggedServiceIds('messenger.bus')) as $bus) {
 			if ($container->has("$bus.messenger.handlers_locator")) {
-				$types += (array) $container->findDefinition("$bus.messenger.handlers_locator")->getArgument(0);
+				yield from (array) $container->findDefinition("$bus.messenger.handlers_locator")->getArgument(0);
 			}
 		}
-		return array_keys($types);
+	}
+
+	/** @return array<string, list<string>> the types that Messenger gives to a service, by method in lower case */
+	private static function messagesOf(ContainerBuilder $container, string $id): array
+	{
+		$types = [];
+		foreach (self::descriptors($container) as $type => $descriptors) {
+			foreach ($descriptors instanceof IteratorArgument ? $descriptors->getValues() : [] as $descriptor) {
+				[$service, $method] = [$container->findDefinition("$descriptor")->getArgument(0), '__invoke'];
+				if (str_starts_with("$service", '.messenger.method_on_object_wrapper.')) {
+					[$service, $method] = $container->findDefinition("$service")->getArgument(0);
+				}
+				if ("$service" === $id) {
+					$types[strtolower($method)][] = $type;
+				}
+			}
+		}
+		return $types;
 	}
 
 	/**
 	 * @param ReflectionClass<object> $handler
-	 * @param list<string> $messages
+	 * @param list<string> $messages of all handlers
+	 * @return iterable<string, string> each place that names a lock, with its method in lower case; '': the class
 	 */
-	private static function misplacedLock(ReflectionClass $handler, array $messages): ?string
+	private static function misplacedLocks(ReflectionClass $handler, array $messages): iterable
 	{
 		foreach ($handler->getMethods() as $method) {
 			if ($method->getAttributes(Locked::class) !== []) {
-				return "#[Locked] on $method->class::$method->name()";
+				yield "#[Locked] on $method->class::$method->name()" => strtolower($method->name);
 			}
 		}
 		$marked = array_key_first(Requirements::attributesOf($handler->name));
 		foreach ($messages as $message) {
 			// The handler is a message too, or it shares the attribute with one.
 			if (is_a($handler->name, $message, true) || ($marked !== null && is_a($message, $marked, true))) {
-				return null;
+				return;
 			}
 		}
 		if ($marked !== null) {
-			return "#[Locked] on $marked";
+			yield "#[Locked] on $marked" => '';
+		} elseif ($handler->implementsInterface(LockedMessage::class)) {
+			yield 'LockedMessage' => '';
 		}
-		return $handler->implementsInterface(LockedMessage::class) ? 'LockedMessage' : null;
+	}
+
+	/** @param list<string> $types classes, interfaces or "*" */
+	private static function areLocked(array $types): bool
+	{
+		$isLocked = static fn (string $type): bool => (class_exists($type) || interface_exists($type))
+			&& (is_a($type, LockedMessage::class, true) || Requirements::attributesOf($type) !== []);
+		return $types !== [] && array_filter($types, $isLocked) === $types;
 	}
 }
