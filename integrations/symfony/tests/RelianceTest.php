@@ -43,12 +43,12 @@ require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
  *   On a change: Nothing: the tests use a stand-in. Compare it with each new bridge.
  *
  * HandlersPass
- *   The first argument of BUS.messenger.handlers_locator.
- *   On a change: MisplacedLockTest.
+ *   The first argument of BUS.messenger.handlers_locator, of its descriptors and of their method wrappers.
+ *   On a change: MisplacedLockTest, RedundantLockTest.
  *
  * MiddlewarePass
- *   The ids and the order of Messenger's middleware.
- *   On a change: RelianceTest.
+ *   The ids and the order of Messenger's middleware; a repeated service keeps its first place.
+ *   On a change: RelianceTest, MiddlewareOrderTest.
  *
  * MiddlewarePass, FencedWritesPass
  *   The id BUS.messenger.handlers_locator.
@@ -125,11 +125,15 @@ final class RelianceTest extends TestCase
 
 		// For each new middleware of Messenger, decide whether it runs under the lock.
 		$before = (new ReflectionClassConstant(MiddlewarePass::class, 'BEFORE'))->getValue();
+		$alsoBefore = (new ReflectionClassConstant(MiddlewarePass::class, 'ALSO_BEFORE'))->getValue();
 		$place = array_search(MiddlewarePass::MIDDLEWARE, $seen['middleware'], true);
 		$outside = array_slice($seen['middleware'], 0, $place);
-		$this->assertSame([], array_diff($outside, $before, ['decode_failed_message_middleware']));
+		$this->assertSame([], array_diff($outside, $before, $alsoBefore));
+		// Behind the gate, a message that was dropped or requeued does not start its next step.
+		$chain = array_intersect(['chain'], $seen['middleware']);
+		$handling = [Messenger\HandlerMiddleware::class, 'handle_message'];
 		$this->assertSame(
-			['send_message', Messenger\LockGate::class, Messenger\HandlerMiddleware::class, 'handle_message'],
+			['send_message', Messenger\LockGate::class, ...$chain, ...$handling],
 			array_values(array_diff(array_slice($seen['middleware'], $place + 1), ['deduplicate_middleware'])),
 		);
 		$ids = [

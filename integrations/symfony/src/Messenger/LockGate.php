@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Messenger;
 
+use Closure;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
@@ -15,12 +16,13 @@ use Symfony\Component\Messenger\Middleware\StackInterface;
  */
 final class LockGate implements MiddlewareInterface
 {
-	public function __construct(private readonly LockMiddleware $locks)
+	/** @param Closure(): LockMiddleware $locks lazy, because its logger may depend on a bus that is built by hand */
+	public function __construct(private readonly Closure $locks)
 	{
 	}
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
-		return $this->locks->handleUnsent($envelope, $stack);
+		return ($this->locks)()->handleUnsent($envelope, $stack);
 	}
 }
