@@ -43,7 +43,7 @@ final class HooksPass implements CompilerPassInterface
 			return;
 		}
 		$config = (array) $container->getParameter(self::CONFIG);
-		$doctrine = new Definition(DoctrineTransportFactory::class);
+		$doctrine = new Definition(DoctrineTransportFactory::class, [$config['wake']]);
 		self::wrap($container, TransportFactory::class, 'messenger.transport.doctrine.factory', $doctrine);
 		// Only an interruption can leave a mail half sent.
 		if ($config['grace'] !== null) {

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger;
 
 use Psr\Log\LoggerInterface;
+use RedisLock\Symfony\Messenger\Requeueing\Waker;
 use RedisLock\Worker\Cause;
 use Throwable;
 
@@ -20,6 +21,7 @@ final class Releaser
 		private readonly KeptLocks $keptLocks,
 		private readonly bool $confirmRelease,
 		private readonly ?LoggerInterface $logger,
+		private readonly ?Waker $waker = null,
 	) {
 	}
 
@@ -30,6 +32,8 @@ final class Releaser
 			return;
 		}
 		$held->isEnded = true;
+		// Also for a lock that is kept, because it is released if no retry follows.
+		$this->waker?->noteRelease($held->lock->name, $held->minHold - $held->age() / 1e9);
 		$message = $held->keepFor;
 		// KeptLocks is a WeakMap, whose values must not refer to their keys.
 		$held->keepFor = null;

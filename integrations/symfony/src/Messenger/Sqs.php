@@ -36,7 +36,8 @@ final class Sqs
 	}
 
 	/**
-	 * With delete_on_rejection: false, send() skips each envelope that has a RedeliveryStamp. No method tells the mode.
+	 * With an explicit delete_on_rejection: true, send() skips each envelope that has a RedeliveryStamp. No method
+	 * tells the mode.
 	 *
 	 * @return bool|null null: it is no SQS transport, and none was found inside it
 	 */

@@ -43,7 +43,7 @@ class AmazonSqsTransport implements TransportInterface
 	/** @var array<string, ?string> the group of each deduplication id */
 	public array $groups = [];
 
-	/** @param bool $handleRetries the option delete_on_rejection */
+	/** @param bool $handleRetries false with an explicit delete_on_rejection: true */
 	public function __construct(private readonly bool $handleRetries)
 	{
 	}

@@ -1,0 +1,42 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger\Requeueing;
+
+use RedisLock\MutexFactory;
+
+/**
+ * Says in Redis that messages may be parked for a lock, so that the release of any other lock reads no queue.
+ *
+ * The flag is itself a lock, because a client stores nothing else. All workers share its owner token.
+ *
+ * @internal
+ */
+final class ParkedFlag
+{
+	private const OWNER = 'parked';
+
+	private readonly string $name;
+
+	public function __construct(private readonly MutexFactory $client, string $tag)
+	{
+		$this->name = "redislock:parked:$tag";
+	}
+
+	public function setFor(float $seconds): void
+	{
+		if ($this->client->renew($this->name, self::OWNER, $seconds)) {
+			return;
+		}
+		$flag = $this->client->lock($this->name, $seconds);
+		if ($flag->acquire(token: self::OWNER) !== null) {
+			$flag->detach();
+		}
+	}
+
+	public function isSet(): bool
+	{
+		return $this->client->inspect($this->name)['held'];
+	}
+}

@@ -1,0 +1,19 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger\Requeueing;
+
+use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
+
+/**
+ * On a message that is being requeued: a release of this lock may end its delay.
+ *
+ * @internal
+ */
+final class ParkedStamp implements NonSendableStampInterface
+{
+	public function __construct(public readonly string $lock)
+	{
+	}
+}

@@ -1,0 +1,16 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Messenger\Requeueing;
+
+use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
+
+/**
+ * On a received message whose delay was ended early.
+ *
+ * @internal
+ */
+final class WokenStamp implements NonSendableStampInterface
+{
+}
