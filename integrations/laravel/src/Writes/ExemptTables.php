@@ -5,6 +5,7 @@ namespace RedisLock\Laravel\Writes;
 
 use Illuminate\Database\Connection;
 use Illuminate\Support\Facades\Config;
+use RedisLock\Laravel\Settings;
 use WeakReference;
 
 /**
@@ -55,7 +56,7 @@ final class ExemptTables
 	{
 		$tables = [];
 		$add = static function (mixed $table, mixed $on, ?string $queue = null) use ($db, &$tables): void {
-			if (is_string($table) && (!$on || ConnectionName::base($on) === ConnectionName::of($db))) {
+			if (is_string($table) && (!$on || ConnectionName::base(Settings::name($on)) === ConnectionName::of($db))) {
 				$tables[str_replace(['"', '`'], '', $db->getQueryGrammar()->wrapTable($table))][] = $queue;
 			}
 		};
