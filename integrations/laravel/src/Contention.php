@@ -27,6 +27,8 @@ final class Contention
 {
 	private const FIELD = 'redislock_contention';
 
+	private const HAD_LOCK = 'redislock_had_lock';
+
 	private const DEFAULT_SECONDS = 86400;
 
 	/** Atomic, so that a killed worker neither loses nor duplicates the job. */
@@ -42,6 +44,9 @@ final class Contention
 	/** When the job first found its lock held, or else now. */
 	public readonly int $since;
 
+	/** The job has had its lock, and went back only to get current models. So dontRelease() must not drop it. */
+	public bool $hadLock;
+
 	private function __construct(public readonly RedisJob|DatabaseJob $job, private readonly int $seconds)
 	{
 		$payload = $job->payload();
@@ -49,6 +54,7 @@ final class Contention
 		// Horizon's Retry fires no event. It queues a copy that names the job that it repeats.
 		$isCurrent = $record !== null && ($record[2] ?? null) === ($payload['retry_of'] ?? null);
 		[$this->since, $this->refunds] = $isCurrent ? $record : [Carbon::now()->getTimestamp(), 0];
+		$this->hadLock = $isCurrent && ($payload[self::HAD_LOCK] ?? false);
 	}
 
 	/** @return self|null null: the job is not in a real queue */
@@ -105,6 +111,10 @@ final class Contention
 		// Unlike the reserved copy, the raw body of a Redis job does not count this attempt yet.
 		$payload = json_decode($this->job->getRawBody(), flags: JSON_THROW_ON_ERROR);
 		$payload->{self::FIELD} = [$this->since, $this->refunds + 1, ...(array) ($payload->retry_of ?? [])];
+		unset($payload->{self::HAD_LOCK});
+		if ($this->hadLock) {
+			$payload->{self::HAD_LOCK} = true;
+		}
 		foreach ($fields as $name => $value) {
 			$payload->$name = $value;
 		}

@@ -38,7 +38,8 @@ final class JobLabel
 		return $queued->attempts() > 1 && ($holder === null || $holder->others > 0);
 	}
 
-	private static function queued(object $job): ?Job
+	/** The job's entry in its queue. */
+	public static function queued(object $job): ?Job
 	{
 		if (($job->job ?? null) instanceof Job) {
 			return $job->job instanceof FakeJob ? null : $job->job;

@@ -35,16 +35,18 @@ final class StaleModelTest extends DatabaseTestCase
 
 	#[TestWith(['tries'])]
 	#[TestWith(['requeueFor'])]
+	#[TestWith(['dontRelease'])]
 	#[TestWith(['writes'])]
 	public function testAfterAWaitItGoesBackToItsQueueAndThenSeesTheCurrentRow(string $how): void
 	{
 		$lock = match ($how) {
 			'tries' => (new Fenced('a'))->waitFor(30),
 			'requeueFor' => (new Fenced('a'))->waitFor(30)->requeueFor(3600),
+			'dontRelease' => (new Fenced('a'))->waitFor(30)->dontRelease(),
 			'writes' => Fenced::writes('a'),
 		};
 		$next = new ScriptedJob(fn () => $this->seen[] = -1, []);
-		Bus::chain([$this->job($lock, tries: $how === 'tries' ? 2 : 1), $next])->dispatch();
+		Bus::chain([$this->job($lock), $next])->dispatch();
 		$this->contended = 1;
 		$this->runNextJob();
 		$this->assertSame([[], 1], [$this->seen, DB::table('jobs')->count()]);
@@ -63,15 +65,6 @@ final class StaleModelTest extends DatabaseTestCase
 		$this->drain(hours: 13);
 		$this->assertSame([[], 1], [$this->seen, count($this->failures)]);
 		$this->assertStringContainsString('attempted too many times', $this->failures[0]);
-	}
-
-	public function testWithDontReleaseItFailsBecauseALaterDeliveryCouldBeDropped(): void
-	{
-		dispatch($this->job((new Fenced('a'))->waitFor(30)->dontRelease(), tries: 3));
-		$this->contended = 1;
-		$this->drain();
-		$this->assertSame([[], 1], [$this->seen, count($this->failures)]);
-		$this->assertStringContainsString('Counter was not reloaded', $this->failures[0]);
 	}
 
 	public function testWithoutAWaitAndSynchronouslyItRunsWithAWarning(): void

@@ -6,6 +6,10 @@ namespace RedisLock\Laravel\Queue;
 
 use Closure;
 use Illuminate\Contracts\Queue\Job;
+use Illuminate\Queue\Jobs\Job as BaseJob;
+use Illuminate\Queue\Worker;
+use RedisLock\Laravel\CallStack;
+use ReflectionProperty;
 
 /**
  * Runs steps when the worker is done with a job: its chain and batch have advanced, and it is deleted or released.
@@ -25,12 +29,36 @@ final class AfterJob
 		self::$steps = [...array_filter(self::$steps, $isPending), [$job, $step]];
 	}
 
+	/**
+	 * A middleware may have selected a tenant's database, which lacks the queue's tables. So under a worker, this step
+	 * waits until the middleware has switched back. If the worker dies first, the job returns after retry_after.
+	 *
+	 * @param Closure(): void $step releases or fails the job
+	 */
+	public static function endWith(Job $job, Closure $step): void
+	{
+		if (!$job instanceof BaseJob || CallStack::find(Worker::class, 'process') === null) {
+			$step();
+			return;
+		}
+		// Or Laravel would delete the job, and advance its chain and batch.
+		(new ReflectionProperty(BaseJob::class, 'released'))->setValue($job, true);
+		self::add($job, static function () use ($job, $step): void {
+			if (!$job->isDeleted()) {
+				$step();
+			}
+		});
+	}
+
 	public static function run(Job $job): void
 	{
 		foreach (self::$steps as $index => [$of, $step]) {
 			if ($of === $job) {
 				unset(self::$steps[$index]);
 				rescue($step);
+				// That step may have added another.
+				self::run($job);
+				return;
 			}
 		}
 	}
