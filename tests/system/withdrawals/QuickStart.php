@@ -13,7 +13,7 @@ final class QuickStart
 		'laravel' => [
 			'NoLock' => ['Fenced::writes("customer:$this->customerId")' => ''] + self::LARAVEL_ONCE,
 			'NoFence' => ['$this->customerId")]' => '$this->customerId")->fenceWrites(false)]'] + self::LARAVEL_ONCE,
-			'NoOnce' => ['Fenced::once("invoice:$this->number", ' => '\DB::transaction('],
+			'NoOnce' => ['Fenced::once("invoice:$number", ' => '\DB::transaction('],
 			'FollowUpOnlyIfNew' => [
 				'Fenced::once(' => '$isNew = Fenced::once(',
 				'BookInvoice::dispatch(' => 'if ($isNew) BookInvoice::dispatch(',
@@ -23,7 +23,7 @@ final class QuickStart
 		'symfony' => [
 			'NoLock' => ["#[Locked('customer:{customer}', fenceWrites: true)]" => ''] + self::SYMFONY_ONCE,
 			'NoFence' => ['fenceWrites: true' => 'fenceWrites: false'] + self::SYMFONY_ONCE,
-			'NoOnce' => ['$lock->once("invoice:$message->number", ' => '$this->entities->wrapInTransaction('],
+			'NoOnce' => ['$lock->once("invoice:$number", ' => '$this->entities->wrapInTransaction('],
 			'FollowUpOnlyIfNew' => [
 				'$lock->once(' => '$isNew = $lock->once(',
 				'$this->bus->dispatch(' => 'if ($isNew) $this->bus->dispatch(',
@@ -44,7 +44,7 @@ final class QuickStart
 	public static function extract(string $framework): string
 	{
 		$files = self::filesOfPage($framework);
-		$isJob = static fn (string $path): bool => preg_match('~/(Jobs|Message|MessageHandler)/~', $path) === 1;
+		$isJob = static fn (string $path): bool => preg_match('~/(BillCustomer|BookInvoice)~', $path) === 1;
 		$jobs = array_filter($files, $isJob, ARRAY_FILTER_USE_KEY);
 		foreach (self::CONTROLS[$framework] as $control => $changes) {
 			foreach (self::replace($jobs, $changes) as $path => $code) {
