@@ -27,25 +27,25 @@ final class Cache
 /** @param Cache $cache */
 function cached(object $cache, string $key, int $seconds, callable $compute): mixed
 {
-	$value = $cache->get($key);
-	if ($value !== null) {
-		return $value;
+	$entry = $cache->get($key); // an array around the value, so that null is cached too
+	if ($entry !== null) {
+		return $entry[0];
 	}
-	$lock = new RedisLock("cache:$key", ttl: 10.0);
+	$lock = new RedisLock("cache:$key", ttl: 10.0); // longer than $compute takes
 	try {
 		// The first try has no wait, because a wait also retries failures.
 		if ($lock->acquire() === null) {
-			$lock->acquire(wait: 5.0);
+			$lock->acquire(wait: 5.0); // go on even without the lock: computing twice only wastes time
 		}
 	} catch (RedisLock\RedisLockException) {
 		// Without Redis each request computes the value itself.
 	}
-	$value = $cache->get($key); // another request may have stored it while we waited
-	if ($value === null) {
-		$value = $compute();
-		$cache->set($key, $value, $seconds);
+	$entry = $cache->get($key); // another request may have stored it while we waited
+	if ($entry === null) {
+		$entry = [$compute()];
+		$cache->set($key, $entry, $seconds);
 	}
-	return $value; // PHP destroys $lock here, and that releases the lock
+	return $entry[0]; // PHP destroys $lock here, and that releases the lock
 }
 
 $cache = new Cache();

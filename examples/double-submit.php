@@ -13,9 +13,13 @@ declare(strict_types=1);
 $db = new PDO('sqlite::memory:'); // use your database here
 $db->exec('CREATE TABLE purchase (request VARCHAR(100) NOT NULL PRIMARY KEY, payment VARCHAR(100) NOT NULL)');
 
-function purchase(PDO $db, string $request, callable $pay): string
+function purchase(PDO $db, int $user, string $key, callable $pay): string
 {
-	$lock = new RedisLock("purchase:$request", ttl: 60.0);
+	if (!preg_match('/^[0-9a-f]{32}$/D', $key)) {
+		throw new InvalidArgumentException('the form has no valid key'); // answer with status 422
+	}
+	$request = "$user:$key"; // so that no user gets the answer of another one
+	$lock = new RedisLock("purchase:$request", ttl: 60.0); // longer than the provider's timeout
 	if ($lock->acquire(wait: 10.0) === null) {
 		throw new RuntimeException('the first request is still at work'); // answer with status 409
 	}
@@ -36,6 +40,5 @@ $pay = function (string $key) use (&$count): string {
 	$count++;
 	return "payment-$count";
 };
-// The key includes the user, so that no user gets the answer of another one.
-$request = 'user-7:' . bin2hex(random_bytes(16));
-echo purchase($db, $request, $pay), ' ', purchase($db, $request, $pay), "\n";
+$key = '9f2c4e1a7b3d48c6a05e6f1d2b8c7a34'; // from the form
+echo purchase($db, 7, $key, $pay), ' ', purchase($db, 7, $key, $pay), "\n";

@@ -12,34 +12,48 @@ declare(strict_types=1);
 $db = new PDO('sqlite::memory:'); // use your database here
 $db->exec('CREATE TABLE import (
 	file VARCHAR(100) NOT NULL PRIMARY KEY,
+	digest CHAR(64) NOT NULL,
 	position INTEGER NOT NULL,
 	fence BIGINT NOT NULL
 )');
 $db->exec('CREATE TABLE line (text TEXT NOT NULL)');
 
-/** @param list<string> $lines */
+/**
+ * @param string $file a name that no other delivery has
+ * @param list<string> $lines
+ */
 function import(PDO $db, string $file, array $lines, callable $save): string
 {
+	if ($file === '' || strlen($file) > 100) {
+		throw new InvalidArgumentException('the name of the file must have 1 to 100 bytes');
+	}
+	$digest = hash('sha256', serialize($lines));
 	$lock = new RedisLock("import:$file", ttl: 30.0); // a step takes a second at most
 	$fence = $lock->acquire();
 	if ($fence === null) {
 		return 'another worker imports this file';
 	}
-	$db->prepare('INSERT INTO import VALUES (?, 0, 0) ON CONFLICT DO NOTHING')->execute([$file]);
+	$db->prepare('INSERT INTO import VALUES (?, ?, 0, 0) ON CONFLICT DO NOTHING')->execute([$file, $digest]);
 	$move = $db->prepare('UPDATE import SET position = position + ?, fence = ? WHERE file = ? AND fence <= ?');
 	$move->execute([0, $fence, $file, $fence]); // from here on the database refuses the workers before us
-	$find = $db->prepare('SELECT position FROM import WHERE file = ?');
-	$find->execute([$file]);
+	$find = $db->prepare('SELECT position FROM import WHERE file = ? AND digest = ?');
+	$find->execute([$file, $digest]);
+	$position = $find->fetchAll(PDO::FETCH_COLUMN)[0] ?? throw new RuntimeException("another file had the name $file");
 
-	foreach (array_slice($lines, (int) $find->fetchColumn()) as $line) {
+	foreach (array_slice($lines, (int) $position) as $line) {
 		$db->beginTransaction();
-		$move->execute([1, $fence, $file, $fence]);
-		if ($move->rowCount() !== 1) {
-			$db->rollBack();
-			return 'another worker has taken over';
+		try {
+			$move->execute([1, $fence, $file, $fence]);
+			if ($move->rowCount() !== 1) {
+				return 'another worker has taken over';
+			}
+			$save($db, $line); // the work of one step
+			$db->commit();
+		} finally {
+			if ($db->inTransaction()) {
+				$db->rollBack();
+			}
 		}
-		$save($db, $line); // the work of one step
-		$db->commit();
 		if (!$lock->renew()) {
 			return 'the lock is lost';
 		}
@@ -48,4 +62,4 @@ function import(PDO $db, string $file, array $lines, callable $save): string
 }
 
 $save = fn (PDO $db, string $line) => $db->prepare('INSERT INTO line VALUES (?)')->execute([$line]);
-echo import($db, 'prices.csv', ['apple 10', 'pear 12', 'plum 9'], $save), "\n";
+echo import($db, 'prices-2026-11-30.csv', ['apple 10', 'pear 12', 'plum 9'], $save), "\n";

@@ -2,6 +2,8 @@
 
 /*
  * Locks, begins, commits and releases, in that order. See docs/recipes.md#release-after-the-commit.
+ *
+ * A LostException can follow the commit, so make the work safe to repeat before you retry it.
  */
 
 declare(strict_types=1);

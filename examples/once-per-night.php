@@ -11,7 +11,10 @@ $db->exec('CREATE TABLE report (night CHAR(10) NOT NULL PRIMARY KEY, text TEXT N
 
 function make_report(PDO $db, string $night, callable $build): string
 {
-	$lock = new RedisLock("report:$night", ttl: 600.0); // released when the function returns
+	if (!preg_match('/^\d{4}-\d\d-\d\d$/D', $night)) {
+		throw new InvalidArgumentException("'$night' is not a date");
+	}
+	$lock = new RedisLock("report:$night", ttl: 600.0); // longer than the work; released when the function returns
 	if ($lock->acquire() === null) {
 		return 'another machine is at work';
 	}

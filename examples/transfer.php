@@ -4,7 +4,7 @@
  * docs/fencing.md explains each step. `scripts/demo` runs this function in eight processes, stops and kills some of them,
  * and counts the money.
  *
- *     CREATE TABLE accounts (id VARCHAR(16) PRIMARY KEY, cents BIGINT, fence BIGINT DEFAULT 0);
+ *     CREATE TABLE accounts (id VARCHAR(16) PRIMARY KEY, cents BIGINT, fence BIGINT NOT NULL DEFAULT 0);
  *     CREATE TABLE entries (transfer VARCHAR(36), account VARCHAR(16), fence BIGINT, was BIGINT, cents BIGINT,
  *         PRIMARY KEY (transfer, account));
  */
@@ -16,6 +16,7 @@ declare(strict_types=1);
  * @param (callable(): void)|null $work what takes its time between reading and writing; the demo waits there
  * @param (Closure(PDO, array<string, int>): bool)|string $claim the demo also tries what happens without it
  * @return string done, done before, no money; or try again later: busy (somebody else has an account), late (we lost ours)
+ * @throws ValueError if an argument is wrong or an account does not exist: do not try again
  * @throws Exception if Redis or the database fails: try again with the same $id, on a new connection to the database
  */
 function transfer(
@@ -29,6 +30,9 @@ function transfer(
 	?callable $work = null,
 	Closure|string $claim = 'claim',
 ): string {
+	if ($id === '') {
+		throw new ValueError('a transfer needs an id');
+	}
 	if ($from === $to || $cents <= 0) {
 		throw new ValueError("a transfer needs two accounts and a positive amount, not $from, $to and $cents");
 	}
@@ -48,17 +52,22 @@ function transfer(
 
 	// 1. Our fences go on the rows. From here on the database refuses whoever held the locks before us.
 	$db->beginTransaction();
-	if (!$claim($db, $fences)) {
-		$db->rollBack();
-		return 'late';
+	try {
+		if (!$claim($db, $fences)) {
+			return 'late';
+		}
+		$done = $db->prepare('SELECT 1 FROM entries WHERE transfer = ?');
+		$done->execute([$id]);
+		$isDone = $done->fetchAll() !== [];
+		$read = $db->prepare('SELECT id, cents FROM accounts WHERE id IN (?, ?)');
+		$read->execute($accounts);
+		$was = array_map('intval', $read->fetchAll(PDO::FETCH_KEY_PAIR));
+		$db->commit();
+	} finally {
+		if ($db->inTransaction()) {
+			$db->rollBack();
+		}
 	}
-	$done = $db->prepare('SELECT 1 FROM entries WHERE transfer = ?');
-	$done->execute([$id]);
-	$isDone = $done->fetchAll() !== [];
-	$read = $db->prepare('SELECT id, cents FROM accounts WHERE id IN (?, ?)');
-	$read->execute($accounts);
-	$was = array_map('intval', $read->fetchAll(PDO::FETCH_KEY_PAIR));
-	$db->commit();
 	if ($isDone) {
 		return 'done before';
 	}
@@ -72,16 +81,21 @@ function transfer(
 
 	// 3. Write, unless somebody with a larger fence has come in between. All or nothing.
 	$db->beginTransaction();
-	if (!$claim($db, $fences)) {
-		$db->rollBack();
-		return 'late';
+	try {
+		if (!$claim($db, $fences)) {
+			return 'late';
+		}
+		foreach ($accounts as $account) {
+			$db->prepare('UPDATE accounts SET cents = ? WHERE id = ?')->execute([$now[$account], $account]);
+			$db->prepare('INSERT INTO entries (transfer, account, fence, was, cents) VALUES (?, ?, ?, ?, ?)')
+				->execute([$id, $account, $fences[$account], $was[$account], $now[$account]]);
+		}
+		$db->commit();
+	} finally {
+		if ($db->inTransaction()) {
+			$db->rollBack();
+		}
 	}
-	foreach ($accounts as $account) {
-		$db->prepare('UPDATE accounts SET cents = ? WHERE id = ?')->execute([$now[$account], $account]);
-		$db->prepare('INSERT INTO entries (transfer, account, fence, was, cents) VALUES (?, ?, ?, ?, ?)')
-			->execute([$id, $account, $fences[$account], $was[$account], $now[$account]]);
-	}
-	$db->commit();
 	return 'done';
 }
 
@@ -98,6 +112,11 @@ function claim(PDO $db, array $fences): bool
 		$update->execute([$fence, $account, $fence]);
 		// On MySQL the connection needs PDO::MYSQL_ATTR_FOUND_ROWS, or a row that has our fence already counts as refused.
 		if ($update->rowCount() !== 1) {
+			$find = $db->prepare('SELECT 1 FROM accounts WHERE id = ?');
+			$find->execute([$account]);
+			if ($find->fetchAll() === []) {
+				throw new ValueError("there is no account $account");
+			}
 			return false;
 		}
 	}

@@ -16,9 +16,12 @@ $at_c = fn (callable $happens) => function (PDO $db, string $line) use ($save, $
 $saved();
 
 throws(DomainException::class, fn () => import($db, 'dies', $lines, $at_c(fn () => throw new DomainException('it dies'))), 'a worker dies');
-$db->rollBack();   // its connection ends with the worker
+same(false, $db->inTransaction(), 'its step is rolled back');
 same('all 5 lines are in', import($db, 'dies', $lines, $save), 'the next one goes on');
 same('abcde', $saved(), 'each line is there once');
+
+throws(RuntimeException::class, fn () => import($db, 'dies', ['x'], $save), 'a new file of that name', 'another file');
+throws(InvalidArgumentException::class, fn () => import($db, '', $lines, $save), 'a file without a name');
 
 same('the lock is lost', import($db, 'lost', $lines, $at_c(fn () => (new RedisLock\Client())->forceRelease('import:lost'))), 'the lock is lost');
 same('all 5 lines are in', import($db, 'lost', $lines, $save), 'the next one goes on');

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 $texts = fn (string $night): array => $db->query("SELECT text FROM report WHERE night = '$night'")->fetchAll(PDO::FETCH_COLUMN);
 
+throws(InvalidArgumentException::class, fn () => make_report($db, '', fn () => 'text'), 'cron passes no date');
 throws(DomainException::class, fn () => make_report($db, '2026-01-01', fn () => throw new DomainException('it dies')), 'a machine dies');
 same([], $texts('2026-01-01'), 'it leaves no report');
 same('done', make_report($db, '2026-01-01', fn () => 'second try'), 'the next start makes the report');

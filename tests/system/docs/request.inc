@@ -6,19 +6,20 @@ $payments = [];
 $provider = function (string $key) use (&$payments): string {
 	return $payments[$key] ??= 'payment of ' . $key;
 };
-$rows = fn (): array => $db->query("SELECT payment FROM purchase WHERE request LIKE 'test%'")->fetchAll(PDO::FETCH_COLUMN);
+$rows = fn (): array => $db->query("SELECT payment FROM purchase WHERE request NOT LIKE '7:%'")->fetchAll(PDO::FETCH_COLUMN);
 
-throws(DomainException::class, fn () => purchase($db, 'test-1', function (string $key) use ($provider) {
+throws(DomainException::class, fn () => purchase($db, 1, $key, function (string $key) use ($provider) {
 	$provider($key);
 	throw new DomainException('it dies');
 }), 'a worker dies after the payment');
 same([], $rows(), 'it writes nothing');
-same('payment of test-1', purchase($db, 'test-1', $provider), 'the next request finishes the purchase');
+same("payment of 1:$key", purchase($db, 1, $key, $provider), 'the next request finishes the purchase');
 
-purchase($db, 'test-2', function (string $key) use ($db, $provider) {
-	(new RedisLock\Client())->forceRelease("purchase:$key");   // as if the lease had ended
-	purchase($db, $key, $provider);
-	return $provider($key);
+purchase($db, 2, $key, function (string $request) use ($db, $key, $provider) {
+	(new RedisLock\Client())->forceRelease("purchase:$request");   // as if the lease had ended
+	purchase($db, 2, $key, $provider);
+	return $provider($request);
 });
-same(['payment of test-1', 'payment of test-2'], $rows(), 'one row for each purchase');
+throws(InvalidArgumentException::class, fn () => purchase($db, 3, '', $provider), 'a form without a key');
+same(["payment of 1:$key", "payment of 2:$key"], $rows(), 'one row for each purchase');
 same(2, count($payments), 'one payment for each purchase');
