@@ -374,7 +374,7 @@ function head(): string
 	extension_loaded('redis') && $versions[] = 'phpredis ' . phpversion('redis');
 	$commit = trim((string) shell_exec('git -C ' . escapeshellarg(__DIR__) . ' rev-parse --short HEAD 2>/dev/null'));
 	return "\nMeasured at commit " . ($commit ?: '?') . ' on ' . trim($cpu[1] ?? php_uname('m'))
-		. sprintf(", %d cores, load %.1f at the start, %d rounds.\n", (int) shell_exec('nproc'), sys_getloadavg()[0], OPTIONS['rounds'])
+		. sprintf(", %d cores, %d rounds.\n", (int) shell_exec('nproc'), OPTIONS['rounds'])
 		. implode(', ', $versions) . ".\n";
 }
 

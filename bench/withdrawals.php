@@ -76,7 +76,7 @@ $machine = machine($rounds);
 $laravel = measure('laravel', $rounds, $withdrawals);
 $table = table(array_merge_recursive($laravel, measure('symfony', $rounds, $withdrawals)));
 $headline = sprintf(
-	"With kills and pauses, %s withdrawals of one cent took %s cents under Laravel's `WithoutOverlapping`, "
+	"Under faults, %s withdrawals of one cent took %s cents under Laravel's `WithoutOverlapping`, "
 		. 'and %s under `Fenced`.',
 	number_format($withdrawals),
 	...$laravel['cents taken under faults'],

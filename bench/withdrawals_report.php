@@ -27,16 +27,14 @@ function table(array $rows): string
 	return implode('', $lines);
 }
 
-/** Call it before the measurement, because it has the load. */
 function machine(int $rounds): string
 {
 	preg_match('/^model name\s*:\s*(.+)$/m', (string) @file_get_contents('/proc/cpuinfo'), $processor);
 	return sprintf(
-		'Measured at commit %s on %s, %d cores, load %.1f at the start, %d rounds. PHP %s, Laravel 12',
+		'Measured at commit %s on %s, %d cores, %d rounds. PHP %s, Laravel 12',
 		trim((string) shell_exec('git -C ' . escapeshellarg(__DIR__) . ' rev-parse --short HEAD 2>/dev/null')) ?: '?',
 		trim($processor[1] ?? php_uname('m')),
 		(int) shell_exec('nproc'),
-		(sys_getloadavg() ?: [0])[0],
 		$rounds,
 		PHP_VERSION,
 	);

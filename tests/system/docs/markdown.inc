@@ -58,7 +58,7 @@ function blocks_of(string $file): array
 			if ($match[3] === 'php' || $notes || $problem) {
 				$block->problem = $problem ?? match (true) {
 					!in_array($match[3], ['php', 'sh'], true) => 'a note before a block that is neither php nor sh',
-					$match[3] === 'sh' && !isset($notes['run']) && !isset($notes['skip']) => 'a note before an sh block that is not run',
+					$match[3] === 'sh' && !array_intersect(['run', 'skip', 'from'], array_keys($notes)) => 'a note before an sh block that is not run',
 					$match[3] === 'sh' && array_intersect(['with', 'then', 'continues'], array_keys($notes)) => 'a note for php before an sh block',
 					default => null,
 				};
