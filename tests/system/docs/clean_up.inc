@@ -1,0 +1,12 @@
+<?php
+
+/* The default age that docs/fence-guard.md gives for the clean-up. */
+
+declare(strict_types=1);
+
+$db = new PDO('sqlite::memory:');
+RedisLock\Pdo\Schema::create($db);
+foreach ([0, 61, 63] as $days) {
+	(new RedisLock\Pdo\FenceGuard($db))->claim("order:$days", $fence - $days * 86400 * 1_000_000);
+}
+same(1, (new RedisLock\Pdo\CleanUp($db))->run(), 'only the row of 63 days is deleted');

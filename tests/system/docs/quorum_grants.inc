@@ -1,0 +1,7 @@
+<?php
+
+/* After the example of docs/quorum.md, the new nodes are in service. */
+
+declare(strict_types=1);
+
+check((new RedisLock('invoice:17'))->acquire(wait: 5.0) !== null, 'the quorum grants a lock');
