@@ -3,7 +3,7 @@
 
 # The code blocks of the documentation, see tests/system/docs/run.php.
 run_docs() {
-	local options status name reason files
+	local options status name reason files database
 	mapfile -t options < <(php_options "$so")
 	# The code of a framework's page needs that framework: the tests of its package run it.
 	mapfile -t files < <(tree_files README.md 'docs/*.md' ':!docs/laravel*.md' ':!docs/symfony*.md' ':!docs/event-loops.md')
@@ -24,6 +24,26 @@ run_docs() {
 	sed 's/^/       /' "$work/docs.log"
 	program "docs: a planned failover" env "TEST_PHP_EXTRA_ARGS=${options[*]@Q}" "$(php_binary)" "${options[@]}" \
 		"$root/tests/system/docs/planned_failover.php" "$root/docs/failover.md"
+	if wanted "docs: an unchecked acquire() is found"; then
+		find_unchecked_acquire "${options[@]}"
+	fi
+	for database in sqlite ${TEST_LONG:+pgsql mysql}; do
+		case $database in
+			pgsql) options+=(-d extension=pdo_pgsql) ;;
+			mysql) options+=(-d extension=mysqlnd -d extension=pdo_mysql) ;;
+		esac
+		program "docs: races on $database" "$root/integrations/pdo/with-database" "$database" -- \
+			"$(php_binary)" "${options[@]}" -d "redislock.servers=unix://$TEST_REDIS_SOCKET" \
+			"$root/tests/system/docs/races/run.php" "$database"
+	done
+}
+
+# find_unchecked_acquire PHP-OPTION...: if run.php missed which locks a block takes, it would silently test less.
+find_unchecked_acquire() {
+	local name="docs: an unchecked acquire() is found" result
+	printf '%s\n' '~~~php' '(new RedisLock("unchecked"))->acquire();' '~~~' >"$work/unchecked.md"
+	result=$("$(php_binary)" -n "$root/tests/system/docs/run.php" "$TEST_REDIS_SOCKET" '' "$work/unchecked.md" -- "$@")
+	if [[ $result == *'it goes on without the lock'* ]]; then pass "$name"; else fail "$name" "$result"; fi
 }
 
 # Prints the path of promtool. Where it is not installed, it is taken out of Debian's package without installing that:

@@ -18,6 +18,8 @@
  *   <!-- test: from docs/page.md -->        it is an excerpt of a block that is run there; only its comments may differ
  *   <!-- test: skip because reason -->      it is not run. The reason is shown, and must be in tests/allowed_skips
  *
+ * A block that takes a lock runs again while that lock is held. Then it must not print its expected text, or must fail.
+ *
  * A FILE that ends in .php is one block. Its notes are in examples.inc.
  *
  * Prints one line per block: PASS, FAIL or SKIP, where it is, the reason; separated by tabs. Details go to stderr.
@@ -26,6 +28,7 @@ declare(strict_types=1);
 
 require __DIR__ . '/markdown.inc';
 require __DIR__ . '/examples.inc';
+require __DIR__ . '/held.inc';
 
 const THEN_ENDED = '[end of the checks]';
 
@@ -116,24 +119,35 @@ foreach ($files as $file) {
 			str_contains($page, $excerpt) ? report('PASS', $name) : report('FAIL', $name, "it is not in {$block->notes['from']}");
 			continue;
 		}
+		$fences = last_fences($socket);
 		if ($block->language === 'php') {
 			$with = isset($block->notes['with']) ? 'require ' . var_export(getcwd() . '/' . $block->notes['with'], true) . ";\n" : '';
 			// A file of its own, because __DIR__, declare() and `use` mean nothing to php -r.
 			$script = "$folder/block.php";
 			$then = isset($block->notes['then'])
-				? sprintf("\nrequire %s;\nrequire %s;\necho '" . THEN_ENDED . "';\nexit(min(1, Checks::\$failed));\n", var_export(getcwd() . '/tests/php/include/check.inc', true), var_export(getcwd() . '/' . $block->notes['then'], true))
+				? sprintf("\nrequire_once %s;\nrequire %s;\necho '" . THEN_ENDED . "';\nexit(min(1, Checks::\$failed));\n", var_export(getcwd() . '/tests/php/include/check.inc', true), var_export(getcwd() . '/' . $block->notes['then'], true))
 				: '';
 			file_put_contents($script, "<?php\n$code\n$then");
 			$first = "$folder/first.php";
 			file_put_contents($first, "<?php\nchdir(" . var_export($folder, true) . ");\n$with");
-			$ran = run([PHP_BINARY, ...$options, '-d', "redislock.servers=unix://$socket", '-d', 'display_errors=1', '-d', 'error_reporting=-1', '-d', "auto_prepend_file=$first", $script]);
+			$command = [PHP_BINARY, ...$options, '-d', "redislock.servers=unix://$socket", '-d', 'display_errors=1', '-d', 'error_reporting=-1', '-d', "auto_prepend_file=$first", $script];
 		} else {
-			$ran = run(['env', "PATH=$folder:$path", "REDISLOCK_SERVERS=unix://$socket", 'bash', '-euo', 'pipefail', '-c', $block->code]);
+			$command = ['env', "PATH=$folder:$path", "REDISLOCK_SERVERS=unix://$socket", 'bash', '-euo', 'pipefail', '-c', $block->code];
 		}
+		$ran = run($command);
 		$problem = problem($block, $ran);
 		report($problem === null ? 'PASS' : 'FAIL', $name, (string) $problem);
 		if ($problem !== null) {
 			fwrite(STDERR, "$name: $problem\n" . preg_replace('/^/m', '    ', $ran['output']) . "\n");
+			continue;
+		}
+		$taken = array_keys(array_diff_assoc(last_fences($socket), $fences));
+		if ($taken !== [] && !in_array($file, GO_ON_WITHOUT_LOCK, true)) {
+			if ($block->language === 'php') {
+				file_put_contents($script, "<?php\n" . without_waits($code));
+			}
+			$problem = problem_while_held($block, $socket, $taken, fn () => run(array_map(without_waits(...), $command)));
+			report($problem === null ? 'PASS' : 'FAIL', "$name, while its lock is held", (string) $problem);
 		}
 	}
 }

@@ -1,0 +1,59 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Races;
+
+use Closure;
+use LogicException;
+
+/** The first PHP block of a page, or a program, with what it promises about its data. */
+final class Example
+{
+	/** The statements that create and fill its tables. They run once, before the workers. */
+	public readonly string $setUp;
+	public readonly string $code;
+
+	/**
+	 * @param list<string> $locks the names that it locks
+	 * @param string $query reads the data afterwards
+	 * @param Closure(int): list<int|string> $expected that column, after so many runs have succeeded
+	 * @param array<string, string> $edits what a reader fills in: the page's text => the code
+	 * @param list<string> $unknown the outcomes after which a run may have committed or not
+	 * @param ?string $needsRowIn with this table empty, the example must throw
+	 * @param bool $isFenced false: it promises nothing once its lease has ended
+	 */
+	public function __construct(
+		public readonly string $file,
+		public readonly array $locks,
+		public readonly string $query,
+		public readonly Closure $expected,
+		array $edits = [],
+		string $append = '',
+		public readonly array $unknown = ['killed'],
+		public readonly ?string $needsRowIn = null,
+		public readonly bool $isFenced = true,
+	) {
+		$code = self::read(dirname(__DIR__, 4) . "/$file") . $append;
+		foreach ($edits as $text => $replacement) {
+			if (!str_contains($code, $text)) {
+				throw new LogicException("$file no longer has: $text");
+			}
+			$code = str_replace($text, $replacement, $code);
+		}
+		$code = preg_replace(['/^<\?php/', '/^\$db = new PDO.*/m'], '', without_waits($code));
+		$setUp = '/^(\$db->exec\(.(CREATE|INSERT)|\S*Schema::create).*?\);$/ms';
+		preg_match_all($setUp, $code, $statements);
+		preg_match_all('/^use .*/m', $code, $imports);
+		$this->setUp = implode("\n", [...$imports[0], ...$statements[0]]);
+		$this->code = preg_replace($setUp, '', $code);
+	}
+
+	private static function read(string $path): string
+	{
+		if (str_ends_with($path, '.php')) {
+			return file_get_contents($path);
+		}
+		return current(array_filter(blocks_of($path), fn ($block) => $block->language === 'php'))->code;
+	}
+}

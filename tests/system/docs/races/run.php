@@ -1,0 +1,126 @@
+<?php
+
+/*
+ * Runs the plain PHP examples that promise something about data, as their pages print them. It stops each at every SQL
+ * statement, and lets a second process overlap it, overtake it, or rerun it after a kill.
+ *
+ *   integrations/pdo/with-database DATABASE -- php -d redislock.servers=DSN run.php DATABASE [PART-OF-A-FILE-NAME]
+ *
+ * DATABASE is sqlite, pgsql or mysql. A statement that would wait for the other worker's transaction fails instead.
+ */
+
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Races;
+
+use DomainException;
+use RedisLock\LostException;
+
+require __DIR__ . '/../markdown.inc';
+require __DIR__ . '/../held.inc';
+require __DIR__ . '/../../../php/include/check.inc';
+require __DIR__ . '/../../../../integrations/pdo/tests/docs.inc';
+foreach (['Statement', 'Connection', 'Worker', 'Example', 'Race'] as $class) {
+	require __DIR__ . "/$class.php";
+}
+
+const CENTS = 'SELECT cents FROM account';
+const ACCOUNT = '$db->exec("CREATE TABLE account (id INT, cents INT); INSERT INTO account VALUES (7, 1000)");';
+const READ = '$cents = $db->query("SELECT cents FROM account")->fetchColumn() - 100;';
+const WRITE = '$db->exec("UPDATE account SET cents = $cents");';
+
+/** @param array<string, string> $edits */
+function readme(array $edits = []): Example
+{
+	$expected = fn (int $runs) => [1000 - 250 * $runs];
+	return new Example('README.md', ['account:7'], CENTS, $expected, $edits, needsRowIn: 'account');
+}
+
+/** @return iterable<Example> */
+function examples(): iterable
+{
+	yield readme();
+	$expected = fn (int $runs) => [10000 - 2500 * $runs];
+	yield new Example('docs/fencing.md', ['account:alice'], CENTS, $expected, needsRowIn: 'account');
+	yield new Example('docs/once.md', ['account:7'], CENTS, fn () => [750], needsRowIn: 'account');
+
+	$withdraws = ['query' => CENTS, 'expected' => fn (int $runs) => [1000 - 100 * $runs], 'append' => ACCOUNT];
+	yield new Example('docs/fence-guard.md', ['invoices'], ...$withdraws, edits: [
+		'// … read, and do the slow work …' => READ,
+		'// … write …' => WRITE,
+	]);
+	yield new Example(
+		'integrations/pdo/README.md',
+		['account:7'],
+		...$withdraws,
+		edits: ['$pdo' => '$db'],
+		unknown: ['killed', LostException::class],
+		needsRowIn: 'account',
+	);
+	yield new Example('examples/locked-transaction.php', ['room:7'], ...$withdraws, isFenced: false, edits: [
+		'fn (PDO $db) => $db->exec(\'INSERT INTO booking VALUES (7)\')' => 'function ($db) {' . READ . WRITE . '}',
+	]);
+
+	yield new Example(
+		'examples/import.php',
+		['import:prices-2026-11-30.csv'],
+		'SELECT text FROM line ORDER BY text',
+		fn () => ['apple 10', 'pear 12'],
+		[", 'plum 9'" => ''],
+	);
+	yield new Example(
+		'examples/once-per-night.php',
+		['report:2026-11-30'],
+		'SELECT text FROM report',
+		fn () => ['all orders of 2026-11-30'],
+		['$argv[1]' => "'2026-11-30'"],
+	);
+	yield new Example(
+		'examples/double-submit.php',
+		['purchase:7:9f2c4e1a7b3d48c6a05e6f1d2b8c7a34'],
+		'SELECT payment FROM purchase',
+		fn () => ['payment-1'],
+	);
+	yield new Example(
+		'examples/transfer.php',
+		['account:a', 'account:b'],
+		'SELECT cents FROM accounts ORDER BY id',
+		fn () => [900, 100],
+		append: <<<'PHP'
+			$db->exec('CREATE TABLE accounts (id VARCHAR(16) PRIMARY KEY, cents BIGINT, fence BIGINT)');
+			$db->exec('CREATE TABLE entries (transfer TEXT, account TEXT, fence BIGINT, was BIGINT, cents BIGINT)');
+			$db->exec("INSERT INTO accounts VALUES ('a', 1000, 0), ('b', 0, 0)");
+			echo transfer($db, new RedisLock\Client(), 'transfer-1', 'a', 'b', 100);
+			PHP,
+		needsRowIn: 'accounts',
+	);
+}
+
+$folder = getenv('REDISLOCK_DATABASE_FOLDER') ?: throw new DomainException('run this under with-database');
+$dsn = $argv[1] === 'sqlite' ? "sqlite:$folder/races" : getenv('REDISLOCK_' . strtoupper($argv[1]) . '_DSN');
+ini_set('redislock.timeout', '60');
+ini_set('redislock.connect_timeout', '60');
+
+foreach (examples() as $example) {
+	if (str_contains($example->file, $argv[2] ?? '')) {
+		try {
+			printf("%s: %d schedules\n", $example->file, (new Race($example, $dsn))->run());
+		} catch (DomainException $broken) {
+			check(false, "$example->file: {$broken->getMessage()}");
+		}
+	}
+}
+
+// The harness must find faults that a run alone does not show.
+$withoutClaim = new Race(readme([
+	'$db->prepare(\'UPDATE account SET fence' => '//',
+	'WHERE id = 7 AND fence = ?' => ', fence = ? WHERE id = 7 AND fence <= ?',
+	'[$cents, $fence]' => '[$cents, $fence, $fence]',
+]), $dsn);
+throws(DomainException::class, $withoutClaim->run(...), 'no fence is stored before the read', 'wrong data');
+if ($argv[1] === 'sqlite') {
+	$cursor = new Race(readme(['$db->query(' => '($open = $db->query(', '->fetchColumn' => ')->fetchColumn']), $dsn);
+	throws(DomainException::class, $cursor->run(...), 'a cursor stays open', 'database is locked');
+}
+done();
+exit(min(1, \Checks::$failed));
