@@ -61,7 +61,7 @@ final class Atomic
 				throw $failure;
 			}
 			if (!$problem instanceof PDOException && !$problem instanceof NotInTransactionException) {
-				throw new NotInTransactionException(Once::ENDED);
+				throw new NotInTransactionException(OnceGuard::ENDED);
 			}
 		}
 	}
@@ -73,7 +73,7 @@ final class Atomic
 			$raw->send($statements);
 		} catch (PDOException $problem) {
 			throw preg_match(self::NO_SAVEPOINT, $problem->getMessage()) === 1
-				? new NotInTransactionException(Once::ENDED, 0, $problem)
+				? new NotInTransactionException(OnceGuard::ENDED, 0, $problem)
 				: $problem;
 		}
 	}

@@ -12,7 +12,7 @@ use RedisLock\Pdo\NotInTransactionException;
  *
  * @internal
  */
-final class Once
+final class OnceGuard
 {
 	public const ENDED = 'The transaction of once() has ended inside its callback. Do not commit or roll it back '
 		. 'there, and let database errors pass';
