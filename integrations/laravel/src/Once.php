@@ -5,6 +5,7 @@ namespace RedisLock\Laravel;
 
 use Illuminate\Support\Facades\DB;
 use RedisLock\Laravel\Once\Call;
+use RedisLock\Pdo\Writes\UnfinishedException;
 
 /**
  * Fenced::once() for code that needs no lock, such as a webhook. It shares its ids, and needs only the fence table:
@@ -22,7 +23,7 @@ final class Once
 	 * @param string $id names the work: 1 to 1024 bytes. All callers share their ids
 	 * @param string|null $connection null: the default one
 	 * @return bool false: the id was there, and the callback has not run
-	 * @throws \LogicException if the id is there, but the call that recorded it has left work unfinished
+	 * @throws UnfinishedException if the id is there, but the call that recorded it has left work unfinished
 	 */
 	public static function run(string $id, callable $callback, ?string $connection = null): bool
 	{

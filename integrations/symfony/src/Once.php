@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony;
 
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Writes\UnfinishedException;
 use RedisLock\Symfony\Writes\Prefix;
 
 /**
@@ -26,6 +27,7 @@ final class Once
 	 * @param string|null $connection one of redislock.fence_connections; null: Doctrine's default
 	 * @return bool false if the id was there, and the callback has not run
 	 * @throws CannotFenceException if that connection is not listed, or has no fence table
+	 * @throws UnfinishedException outside of a message, if the id is there and marked
 	 */
 	public function run(string $id, callable $callback, ?string $connection = null): bool
 	{

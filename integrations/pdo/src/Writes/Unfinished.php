@@ -5,7 +5,7 @@ namespace RedisLock\Pdo\Writes;
 
 /**
  * The mark of an id that has committed although its work may be unfinished. This is stored data: it replaces the nonce
- * in the column checks, which 1.3 does not read when it skips an id.
+ * in the column checks, which 1.3 does not read when it skips an id. RecordedId has the value -4.
  *
  * @internal
  */
@@ -18,17 +18,17 @@ enum Unfinished: int
 	/** For a later attempt that has skipped the id. */
 	public function exception(string $id): UnfinishedException
 	{
+		return UnfinishedException::of($id, $this->cause());
+	}
+
+	public function cause(): string
+	{
 		$rollBack = 'That commits the id too. Call it outside of once(), or throw an exception to roll back';
-		return new UnfinishedException(sprintf(
-			'once() has skipped the id %s, but its work may be unfinished: %s. '
-				. 'Check what is missing, and do it under a new id',
-			json_encode($id, JSON_INVALID_UTF8_SUBSTITUTE | JSON_UNESCAPED_SLASHES | JSON_UNESCAPED_UNICODE),
-			match ($this) {
-				self::Released => "an earlier attempt called release() in the callback. $rollBack",
-				self::Failed => "an earlier attempt called fail() in the callback. $rollBack",
-				self::AfterCommit => 'an earlier attempt committed, and then its after-commit work threw. A retry does '
-					. 'not repeat that work. Dispatch follow-up jobs after once(), whatever that returns',
-			},
-		));
+		return match ($this) {
+			self::Released => "an earlier attempt called release() in the callback. $rollBack",
+			self::Failed => "an earlier attempt called fail() in the callback. $rollBack",
+			self::AfterCommit => 'an earlier attempt committed, and then its after-commit work threw. A retry does '
+				. 'not repeat that work. Dispatch follow-up jobs after once(), whatever that returns',
+		};
 	}
 }

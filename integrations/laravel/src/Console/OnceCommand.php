@@ -1,0 +1,52 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Console;
+
+use Illuminate\Console\Command;
+use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\LockStores;
+use RedisLock\Laravel\Writes\ConnectionName;
+use RedisLock\Laravel\Writes\Databases;
+use RedisLock\Laravel\Writes\PdoSwitch;
+use RedisLock\Pdo\Writes\IdCommand;
+use Symfony\Component\Console\Output\OutputInterface;
+
+/** @internal */
+final class OnceCommand extends Command
+{
+	protected $signature = 'redislock:once
+		{id : The id, as given to once()}
+		{--resolve : Clear its mark, and keep the id}
+		{--forget : Delete the id, so that its callback runs again}
+		{--force : Do not ask first}
+		{--connection= : The database connection of once(), unless it is the default one}
+		{--store= : With fence_by_prefix: the cache store of the job, unless it is the default one}';
+
+	protected $description = IdCommand::DESCRIPTION;
+
+	public function handle(LockStores $stores): int
+	{
+		$name = ConnectionName::base($this->input->getOption('connection') ?: DB::getDefaultConnection());
+		$db = DB::connection($name);
+		$db->reconnectIfMissingConnection();
+		$command = new IdCommand(
+			PdoSwitch::session($db, $db->getPdo())->raw,
+			$name,
+			$this->prefix($stores),
+			fn (string $line) => $this->output->writeln($line, OutputInterface::OUTPUT_RAW),
+			fn (string $question): bool => $this->option('force') || $this->confirm($question),
+		);
+		$id = (string) $this->input->getArgument('id');
+		return $command->run($id, (bool) $this->option('resolve'), (bool) $this->option('forget'));
+	}
+
+	private function prefix(LockStores $stores): ?string
+	{
+		if (!Databases::isOn('fence_by_prefix')) {
+			return null;
+		}
+		$store = $this->input->getOption('store');
+		return $store === null ? $stores->prefix() : $stores->get($store)->lockPrefix();
+	}
+}
