@@ -4,11 +4,14 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\ScriptedJob;
+use ArrayObject;
 use Closure;
 use DomainException;
 use Illuminate\Database\Events\TransactionCommitted;
 use Illuminate\Queue\WorkerOptions;
 use Illuminate\Support\Facades\Artisan;
+use Illuminate\Support\Facades\Bus;
+use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
 use Illuminate\Support\Facades\Queue;
@@ -20,10 +23,13 @@ use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Once;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Laravel\Tests\Support\LogLines;
+use RedisLock\LostException;
 
 /** An id that commits although its work is not done: the next attempt fails, and says why. */
 final class OnceUnfinishedTest extends DatabaseTestCase
 {
+	private ArrayObject $reports;
+
 	public static function setUps(): iterable
 	{
 		yield 'pgsql, fenced' => ['pgsql', 'redis', true];
@@ -38,11 +44,18 @@ final class OnceUnfinishedTest extends DatabaseTestCase
 		DB::table('counters')->where('id', 1)->increment('n');
 	}
 
+	private static function writeAndRollBack(): void
+	{
+		DB::beginTransaction();
+		self::write();
+		DB::rollBack();
+	}
+
 	private function prepare(string $kind, string $queue): void
 	{
 		$this->useDatabase($kind);
 		config(['queue.default' => $queue]);
-		$this->collectReports();
+		$this->reports = $this->collectReports();
 	}
 
 	/** Runs the job, without a limit of tries, until its queue is empty. Returns its attempts and its failures. */
@@ -76,12 +89,12 @@ final class OnceUnfinishedTest extends DatabaseTestCase
 	{
 		$this->prepare($kind, $queue);
 		$once = $isFenced ? Fenced::once(...) : Once::run(...);
-		$releases = static fn ($job) => $once("\xff\0", static fn () => [self::write(), $job->release()]);
+		$releases = static fn ($job) => $once("\xff\0", static fn () => $job->release());
 		$this->assertFailsWith('called release() in the callback', 2, $this->work($releases, $isFenced));
 		$fails = static fn ($job) => $once('2', static fn () => [self::write(), $job->fail('declined')]);
 		$this->assertSame([1, ['declined']], $this->work($fails, $isFenced));
 		$this->assertFailsWith('called fail() in the callback', 1, $this->work($fails, $isFenced));
-		$this->assertSame(2, $this->database->committed());
+		$this->assertSame(1, $this->database->committed());
 
 		$outside = static function ($job) use ($once): void {
 			if ($job->attempts() === 1) {
@@ -89,7 +102,62 @@ final class OnceUnfinishedTest extends DatabaseTestCase
 			}
 			$once('3', self::write(...));
 		};
-		$this->assertSame([[2, []], 3], [$this->work($outside, $isFenced), $this->database->committed()]);
+		$this->assertSame([[2, []], 2], [$this->work($outside, $isFenced), $this->database->committed()]);
+	}
+
+	#[DataProvider('setUps')]
+	public function testAReleaseAfterAWriteIsOnlyReported(string $kind, string $queue, bool $isFenced): void
+	{
+		$this->prepare($kind, $queue);
+		$once = $isFenced ? Fenced::once(...) : Once::run(...);
+		$callbacks = [
+			static fn ($job) => [self::write(), $job->release()],
+			static fn ($job) => [$job->release(), DB::transaction(self::write(...))],
+			static fn ($job) => [$once('inner', self::write(...)), $job->release()],
+			static fn ($job) => [DB::getPdo()->exec('UPDATE counters SET n = n + 1 WHERE id = 1'), $job->release()],
+			static fn ($job) => [self::write(), self::writeAndRollBack(), $job->release()],
+			static fn ($job) => [DB::table('notes')->insertGetId(['body' => 'started']), $job->release()],
+			static fn ($job) => [Queue::connection('database')->pushOn('exports', 'Export'), $job->release()],
+		];
+		foreach ($callbacks as $id => $callback) {
+			$polls = static fn ($job) => $once("$id", static fn () => $callback($job));
+			$this->assertSame([[2, []], $id + 1], [$this->work($polls, $isFenced), count($this->reports)], "no. $id");
+			$this->assertStringMatchesFormat("%s\"$id\"%sstopped halfway%s", $this->reports[$id]->getMessage());
+		}
+		$skipsTwo = static fn () => [$once('0', self::write(...)), $once('1', self::write(...))];
+		$this->assertSame([[1, []], 8], [$this->work($skipsTwo, $isFenced), count($this->reports)]);
+		$this->assertSame(5, $this->database->committed());
+	}
+
+	public function testTheChainOfAJobThatPollsGoesOn(): void
+	{
+		$this->prepare('sqlite', 'database');
+		$polls = static fn ($job) => Fenced::once('id', static fn () => [self::write(), $job->release()]);
+		Bus::chain([new ScriptedJob($polls, [Fenced::writes('a')]), new ScriptedJob(self::write(...), [])])->dispatch();
+		Artisan::call('queue:work', ['--stop-when-empty' => true, '--sleep' => 0, '--tries' => 5, '--memory' => 9999]);
+		$this->assertSame([2, 0], [$this->database->committed(), DB::table('failed_jobs')->count()]);
+	}
+
+	#[DataProvider('setUps')]
+	public function testAReleaseFailsIfNoWriteStandsOrWorkIsLost(string $kind, string $queue, bool $isFenced): void
+	{
+		$this->prepare($kind, $queue);
+		$once = $isFenced ? Fenced::once(...) : Once::run(...);
+		Once::run('inner', self::write(...));
+		$steps = [
+			static fn () => DB::table('counters')->lockForUpdate()->get(),
+			static fn () => DB::table('counters')->where('id', 99)->increment('n'),
+			static fn () => Cache::store('database')->put('hits', 1),
+			static fn () => $once('inner', self::write(...)),
+			self::writeAndRollBack(...),
+		];
+		foreach ($steps as $id => $step) {
+			$givesUp = static fn ($job) => [self::write(), $once("$id", static fn () => [$step(), $job->release()])];
+			$this->assertFailsWith('called release()', 2, $this->work($givesUp, $isFenced));
+		}
+		$lose = static fn () => [self::write(), DB::afterCommit(static fn () => throw new DomainException())];
+		$loses = static fn ($job) => $once('lost', static fn () => [$lose(), $job->release()]);
+		$this->assertFailsWith('its after-commit work threw', 2, $this->work($loses, $isFenced));
 	}
 
 	#[DataProvider('setUps')]
@@ -151,6 +219,15 @@ final class OnceUnfinishedTest extends DatabaseTestCase
 		}
 	}
 
+	public function testALossAfterTheCommitLeavesNoMark(): void
+	{
+		$this->useDatabase('sqlite');
+		Event::listen(TransactionCommitted::class, static fn () => throw new LostException());
+		$this->assertThrows(static fn () => Once::run('id', self::write(...)), LostException::class);
+		Event::forget(TransactionCommitted::class);
+		$this->assertFalse(Once::run('id', $this->fail(...)));
+	}
+
 	public function testOnlyTheLastCallOfAFencedJobCounts(): void
 	{
 		$this->prepare('sqlite', 'redis');
@@ -162,10 +239,11 @@ final class OnceUnfinishedTest extends DatabaseTestCase
 			}
 		};
 		$this->assertSame([[3, []], [1, []]], [$this->work($inPages), $this->work($inPages)]);
-		$this->assertSame(3, $this->database->committed());
+		$this->assertSame([3, 0], [$this->database->committed(), count($this->reports)]);
 
+		$this->work(static fn ($job) => Fenced::once('gave up', static fn () => $job->release()));
 		$followUp = fn () => $this->runSynchronously(static fn () => Once::run('next', self::write(...)), []);
-		$skips = static fn () => [Fenced::once('page 1', self::write(...)), $followUp()];
+		$skips = static fn () => [Fenced::once('gave up', self::write(...)), $followUp()];
 		$this->assertFailsWith('release()', 1, $this->work($skips));
 		$this->assertSame(4, $this->database->committed());
 		$triesAgain = static fn ($job) => [$skips(), $job->attempts() === 1 ? $job->release() : null];

@@ -3,9 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Once;
 
-use Closure;
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Connection;
+use Illuminate\Database\DatabaseTransactionRecord;
 use RedisLock\Laravel\Writes\PdoSwitch;
 use RedisLock\LostException;
 use RedisLock\Pdo\Writes\IdRow;
@@ -22,29 +22,27 @@ use Throwable;
  */
 final class AfterCommit
 {
-	/** @var array<int, self> those whose callback has left work for a commit, by object id */
+	/** The key of $awaited for the request or the command. No object has this id. */
+	private const REQUEST = 0;
+
+	/** @var array<int, array<int, self>> those that have left work for a commit, by each running job's id and theirs */
 	private static array $awaited = [];
 
-	private ?Closure $last = null;
+	/** The transaction that has our last callback, while work waits before it. */
+	private ?DatabaseTransactionRecord $transaction = null;
 
 	private bool $isDone = false;
 
 	/** @var list<Job> those that were running */
 	private array $jobs = [];
 
+	/** How many savepoints had finished before the callback. A long transaction has one for each earlier call. */
+	private int $earlierSavepoints = 0;
+
+	private int $earlierCallbacks = 0;
+
 	public function __construct(private readonly Connection $db, private readonly IdRow $row)
 	{
-	}
-
-	/** @return list<callable> all that wait for a commit */
-	public static function callbacks(): array
-	{
-		$manager = app('db.transactions');
-		$callbacks = [];
-		foreach ([...$manager->getPendingTransactions(), ...$manager->getCommittedTransactions()] as $transaction) {
-			array_push($callbacks, ...$transaction->getCallbacks());
-		}
-		return $callbacks;
 	}
 
 	/**
@@ -54,40 +52,81 @@ final class AfterCommit
 	 */
 	public static function settleAll(?Job $job): void
 	{
-		foreach (self::$awaited as $one) {
-			if ($job === null || in_array($job, $one->jobs, true)) {
-				$one->settle();
-			}
+		foreach (self::$awaited[$job === null ? self::REQUEST : spl_object_id($job)] ?? [] as $one) {
+			$one->settle();
 		}
 	}
 
-	/** After the callback, before the commit. */
-	public function await(bool $hasWork): void
+	public function beforeCallback(): void
 	{
-		$last = function (): void {
-			[$this->isDone, $this->last] = [true, null];
-			unset(self::$awaited[spl_object_id($this)]);
-		};
-		if ($hasWork) {
-			[$this->last, $this->jobs] = [$last, RunningJobs::all()];
-			self::$awaited[spl_object_id($this)] = $this;
+		$this->earlierSavepoints = count(app('db.transactions')->getCommittedTransactions());
+		$this->earlierCallbacks = $this->countCallbacks();
+	}
+
+	/** After the callback, before the commit. */
+	public function await(): void
+	{
+		if ($this->countCallbacks() > $this->earlierCallbacks) {
+			$this->transaction = app('db.transactions')->getPendingTransactions()->last();
+			$this->jobs = RunningJobs::all();
+			foreach ($this->keys() as $key) {
+				self::$awaited[$key][spl_object_id($this)] = $this;
+			}
 		}
-		$this->db->afterCommit($last);
+		$this->db->afterCommit(function (): void {
+			$this->isDone = true;
+			$this->stopAwaiting();
+		});
 	}
 
 	/** @param Throwable|null $problem what once() throws */
 	public function settle(?Throwable $problem = null): void
 	{
-		if ($this->last !== null && in_array($this->last, self::callbacks(), true)) {
+		if ($this->transaction !== null && $this->mayStillCommit()) {
 			return;
 		}
 		// The listeners of TransactionCommitted come after the callbacks.
 		$hasListenerThrown = $this->isDone && $problem !== null && !$problem instanceof LostException;
-		if ($this->last !== null || $hasListenerThrown) {
+		if ($this->transaction !== null || $hasListenerThrown) {
 			rescue($this->mark(...));
 		}
-		$this->last = null;
-		unset(self::$awaited[spl_object_id($this)]);
+		$this->stopAwaiting();
+	}
+
+	/** Counts those that wait for a commit, except in the earlier savepoints. */
+	private function countCallbacks(): int
+	{
+		$manager = app('db.transactions');
+		$finished = $manager->getCommittedTransactions()->slice($this->earlierSavepoints);
+		$count = 0;
+		foreach ([...$manager->getPendingTransactions(), ...$finished] as $transaction) {
+			$count += count($transaction->getCallbacks());
+		}
+		return $count;
+	}
+
+	private function mayStillCommit(): bool
+	{
+		$manager = app('db.transactions');
+		return $manager->getPendingTransactions()->containsStrict($this->transaction)
+			|| $manager->getCommittedTransactions()->containsStrict($this->transaction);
+	}
+
+	/** @return list<int> where $awaited lists this call */
+	private function keys(): array
+	{
+		return [self::REQUEST, ...array_map(spl_object_id(...), $this->jobs)];
+	}
+
+	private function stopAwaiting(): void
+	{
+		$this->transaction = null;
+		foreach ($this->keys() as $key) {
+			unset(self::$awaited[$key][spl_object_id($this)]);
+			if (empty(self::$awaited[$key])) {
+				unset(self::$awaited[$key]);
+			}
+		}
 	}
 
 	private function mark(): void

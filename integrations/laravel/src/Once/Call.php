@@ -17,6 +17,7 @@ use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Writes\IdRow;
 use RedisLock\Pdo\Writes\OnceLog;
 use RedisLock\Pdo\Writes\OnExit;
+use RedisLock\Pdo\Writes\RecordedId;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\Unfinished;
 use Throwable;
@@ -35,14 +36,17 @@ final class Call
 
 	private readonly AfterCommit $afterCommit;
 
-	/** That of the id, if it was there. */
-	private ?Unfinished $mark = null;
+	private readonly CallbackWrites $writes;
+
+	/** The row of the id that this call has skipped, or null. */
+	private ?RecordedId $skipped = null;
 
 	private function __construct(private readonly Connection $db, private readonly IdRow $row, OnceLog $log)
 	{
 		$this->level = $db->transactionLevel();
 		$this->warnings = new Warnings(ConnectionName::of($db), $log);
 		$this->afterCommit = new AfterCommit($db, $row);
+		$this->writes = new CallbackWrites($db);
 	}
 
 	/** It refuses to run without a fence, so that a forgotten middleware shows. */
@@ -75,6 +79,7 @@ final class Call
 			PdoSwitch::offIfUnused($db);
 			// exit() skips the finally block of watch().
 			$call->warnings->stopWatching();
+			$call->writes->stopWatching();
 			$log->flush();
 		};
 		$onExit = static function () use ($call, $end): void {
@@ -89,9 +94,10 @@ final class Call
 		}
 		if (!$hasRun) {
 			// Only a job's last call fails it. One that works in pages skips the marks of release() by design.
-			$log->skipped($call->mark === Unfinished::Released ? null : $call->mark);
+			$mark = $call->skipped?->unfinished;
+			$log->skipped($mark === Unfinished::Released ? null : $mark);
 		}
-		LastCall::record($claim, $id, $call->mark);
+		LastCall::record($claim, $id, $call->skipped);
 		return $hasRun;
 	}
 
@@ -105,6 +111,9 @@ final class Call
 	{
 		try {
 			FencedWrites::follow($this->db);
+			if ($this->db->pretending()) {
+				return $this->pretend($callback);
+			}
 			return $this->db->transaction(function () use ($callback): bool {
 				try {
 					return $this->inTransaction($callback);
@@ -125,24 +134,45 @@ final class Call
 		}
 	}
 
+	/** Under DB::pretend() Laravel leaves out the callback's writes, so the id must stay free. */
+	private function pretend(callable $callback): bool
+	{
+		$this->db->reconnectIfMissingConnection();
+		$raw = PdoSwitch::session($this->db, $this->db->getPdo())->raw;
+		try {
+			// In a caller's transaction on PostgreSQL, only a savepoint lets us go on after an error.
+			$this->skipped = $this->db->transaction(fn (): ?RecordedId => $this->row->read($raw));
+		} catch (CannotFenceException) {
+			// The table is missing: migrate --pretend has not really run the migration that creates it.
+		}
+		if ($this->skipped !== null) {
+			return false;
+		}
+		$this->db->transaction(fn () => $this->warnings->watch($callback));
+		return true;
+	}
+
 	private function inTransaction(callable $callback): bool
 	{
 		$session = PdoSwitch::session($this->db, $this->db->getPdo());
 		$job = RunningJobs::innermost();
 		[$hadFailed, $wasReleased] = [$job?->hasFailed(), $job?->isReleased()];
-		$waiting = AfterCommit::callbacks();
+		$this->afterCommit->beforeCallback();
+		$this->writes->startWatching();
 		$watched = fn () => $this->warnings->watch($callback);
 		if (!$session->onceFor($this->row, $watched, $this->db->transactionLevel(...))) {
-			$this->mark = $this->row->readMark($session->raw);
+			$this->skipped = $this->row->read($session->raw);
 			return false;
 		}
 		// The id stays, because the callback may have written. So do its writes: they may say why it has given up.
 		if ($job?->hasFailed() !== $hadFailed) {
 			$this->row->mark($session->raw, Unfinished::Failed);
+		} elseif ($job?->isReleased() !== $wasReleased && $this->writes->hasWritten()) {
+			$this->row->markReleasedAfterWrite($session->raw);
 		} elseif ($job?->isReleased() !== $wasReleased) {
 			$this->row->mark($session->raw, Unfinished::Released);
 		}
-		$this->afterCommit->await(hasWork: count(AfterCommit::callbacks()) > count($waiting));
+		$this->afterCommit->await();
 		return true;
 	}
 

@@ -35,6 +35,8 @@ final class Warnings
 			$queue = app('queue')->connection($event->connectionName);
 			if (!$queue instanceof DatabaseQueue || !self::covers($queue->getDatabase())) {
 				$log->pushedEarly((string) ($event->payload()['displayName'] ?? 'A job'), self::REMEDY);
+			} else {
+				CallbackWrites::afterPush($queue->getDatabase());
 			}
 		});
 	}

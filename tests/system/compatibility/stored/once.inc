@@ -9,6 +9,7 @@ use Illuminate\Support\Facades\DB;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Once;
 use RedisLock\Pdo\Schema;
+use RedisLock\Pdo\Writes\UnfinishedException;
 
 require __DIR__ . '/../applications.inc';
 
@@ -16,7 +17,7 @@ final class Booking implements ShouldQueue
 {
 	use Queueable;
 
-	public function __construct(private string $id, private bool $releases = false)
+	public function __construct(private string $id, private bool $releases = false, private bool $writes = true)
 	{
 	}
 
@@ -28,7 +29,9 @@ final class Booking implements ShouldQueue
 	public function handle(): void
 	{
 		Fenced::once($this->id, function (): void {
-			book();
+			if ($this->writes) {
+				book();
+			}
 			if ($this->releases) {
 				$this->release();
 			}
@@ -65,17 +68,39 @@ function write(string $socket): array
 	DB::unprepared('CREATE TABLE bookings (n int); INSERT INTO bookings VALUES (0)');
 	dispatch_sync(new Booking('fenced'));
 	dispatch_sync(new Booking('released', releases: true));
+	dispatch_sync(new Booking('gave up', releases: true, writes: false));
+	dispatch_sync(new Booking('resolved', releases: true, writes: false));
 	withoutLock('without a lock');
 	$marks = DB::table('redislock_fences')->where('checks', '<', 0)->count();
-	same(class_exists(Once::class) ? 1 : 0, $marks, 'the id of the released job is marked');
-	return [$database];
+	same(class_exists(Once::class) ? 3 : 0, $marks, 'the ids of the released jobs are marked');
+	if (resolveMark('resolved')) {
+		return [$database, ['gave up']];
+	}
+	return [$database, $marks === 0 ? [] : ['released', 'gave up', 'resolved']];
+}
+
+/** False before 1.5.0. */
+function resolveMark(string $id): bool
+{
+	if (!isset(Artisan::all()['redislock:once'])) {
+		return false;
+	}
+	same(0, Artisan::call('redislock:once', ['id' => $id, '--resolve' => true, '--force' => true]), "resolves $id");
+	return true;
 }
 
 function read(string $socket, array $written): void
 {
-	start($socket, $written[0]);
+	[$database, $unfinished] = $written;
+	start($socket, $database);
 	same(0, Artisan::call('redislock:clean-up'), 'the clean-up accepts the rows');
-	foreach (['fenced', 'released', 'without a lock', 'new'] as $id) {
+	foreach (['fenced', 'released', 'gave up', 'resolved', 'without a lock', 'new'] as $id) {
+		if (class_exists(Once::class) && in_array($id, $unfinished, true)) {
+			throws(UnfinishedException::class, static fn () => withoutLock($id), "the mark of $id is read");
+			if (!resolveMark($id)) {
+				continue;
+			}
+		}
 		dispatch_sync(new Booking($id));
 		withoutLock($id);
 	}
