@@ -11,9 +11,11 @@ use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Writes\Unfinished;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Messenger\Connections;
 use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\Tests\Fence\App\BatchWork;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Note;
 use RedisLock\Symfony\Tests\Fence\App\Work;
@@ -46,6 +48,19 @@ final class OnceTest extends FenceTestCase
 		$this->app->queue($work, Shop::stamp('b'));
 		$this->assertSame(['DomainException', 'handled', 'handled'], $this->app->consume());
 		$this->assertSame([[true, false, false], [1, 0]], [$results, $this->app->counters()]);
+	}
+
+	/** The second message sets the batch off, so the first one's once() runs during its dispatch. */
+	public function testAMarkedIdDoesNotFailAnotherMessageOfTheBatch(): void
+	{
+		$this->app = $this->shop('sqlite');
+		$this->handleOnce();
+		$this->app->other->exec('UPDATE redislock_fences SET checks = ' . Unfinished::AfterCommit->value);
+		$this->assertSame('UnfinishedException', Shop::cause($this->failureOf($this->handleOnce(...))));
+		$skips = new Work(fn () => $this->lock()->once('id', $this->increment(...)));
+		$this->app->queue(new BatchWork($skips), Shop::stamp());
+		$this->app->queue(new BatchWork(new Work()), Shop::stamp('b'));
+		$this->assertSame([['handled', 'handled'], [1, 0]], [$this->app->consume(), $this->app->counters()]);
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]

@@ -72,6 +72,14 @@ final class OnceUnfinishedTest extends WebhookTestCase
 		$this->assertSame([750, 1, []], [$this->cents(), $this->sentTo('broker'), $this->takeLog()]);
 	}
 
+	public function testTheDeferredMessageOfANestedHandlerLeavesNoMark(): void
+	{
+		$this->start('bus');
+		$once = fn () => $this->service()->run('id', fn () => $this->defer('broker'));
+		$this->assertSame(['handled'], $this->consume(fn () => $this->send('sync', $once)));
+		$this->assertSame([1, [], false], [$this->sentTo('broker'), $this->takeLog(), $once()]);
+	}
+
 	/** Either message goes to a transport that is down. */
 	#[TestWith(['down', 'broker', 'UnfinishedException'])]
 	#[TestWith(['broker', 'down', 'handled'])]
