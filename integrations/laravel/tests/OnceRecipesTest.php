@@ -5,10 +5,12 @@ namespace RedisLock\Laravel\Tests;
 
 use DomainException;
 use Illuminate\Database\Events\TransactionCommitting;
+use Illuminate\Database\RecordsNotFoundException;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Laravel\Tests\Support\LogLines;
+use RuntimeException;
 
 use function RedisLock\Laravel\Tests\Recipes\receive;
 
@@ -35,5 +37,17 @@ final class OnceRecipesTest extends DatabaseTestCase
 		}
 		$this->assertSame([250, 250, [1, 1]], [$receive(), $receive(), $rows()]);
 		$this->assertSame([], preg_grep('/^warning/', $log->take()));
+	}
+
+	public function testAnEmptyIdOrAMissingAccountUsesUpNoId(): void
+	{
+		$this->useDatabase('sqlite');
+		DB::unprepared('CREATE TABLE payments (id INTEGER PRIMARY KEY, event TEXT, cents INT);
+			CREATE TABLE accounts (id INT, cents INT)');
+		$receive = static fn (string $id) => receive((object) ['id' => $id, 'account' => 7, 'cents' => 250]);
+		$this->assertThrows(static fn () => $receive(''), RuntimeException::class, 'no id');
+		$this->assertThrows(static fn () => $receive('e1'), RecordsNotFoundException::class);
+		DB::insert('INSERT INTO accounts VALUES (7, 0)');
+		$this->assertSame([250, 250, 1], [$receive('e1'), $receive('e1'), DB::table('payments')->count()]);
 	}
 }

@@ -29,6 +29,7 @@ final class SendReceipt implements ShouldQueue
 
 function receive(object $event): int
 {
+	throw_if(blank($event->id), 'The event has no id');
 	Once::run("payment:$event->id", function () use ($event) {
 		$payment = Payment::create(['event' => $event->id, 'cents' => $event->cents]);
 		SendReceipt::dispatch($payment->id)->onConnection('database')->beforeCommit();
@@ -40,7 +41,8 @@ function book(object $event): int
 {
 	Once::run("booking:$event->id", function () use ($event) {
 		$payment = Payment::where('event', $event->id)->sole();
-		DB::table('accounts')->where('id', $event->account)->increment('cents', $payment->cents);
+		$account = DB::table('accounts')->where('id', $event->account)->lockForUpdate()->sole();
+		DB::table('accounts')->where('id', $account->id)->increment('cents', $payment->cents);
 	});
 	return DB::table('accounts')->where('id', $event->account)->value('cents');
 }
