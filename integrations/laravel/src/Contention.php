@@ -25,6 +25,9 @@ use ReflectionProperty;
  */
 final class Contention
 {
+	/** In the payload of a parked job. It must not outlast that parking, or a wake-up could end another delay. */
+	public const PARKED = 'redislock_parked';
+
 	private const FIELD = 'redislock_contention';
 
 	private const HAD_LOCK = 'redislock_had_lock';
@@ -87,7 +90,7 @@ final class Contention
 	{
 		$payload = json_decode($event->job->payload);
 		if (isset($payload->{self::FIELD})) {
-			unset($payload->{self::FIELD});
+			unset($payload->{self::FIELD}, $payload->{self::PARKED});
 			$event->job->payload = self::encode($payload);
 		}
 	}
@@ -111,7 +114,7 @@ final class Contention
 		// Unlike the reserved copy, the raw body of a Redis job does not count this attempt yet.
 		$payload = json_decode($this->job->getRawBody(), flags: JSON_THROW_ON_ERROR);
 		$payload->{self::FIELD} = [$this->since, $this->refunds + 1, ...(array) ($payload->retry_of ?? [])];
-		unset($payload->{self::HAD_LOCK});
+		unset($payload->{self::HAD_LOCK}, $payload->{self::PARKED});
 		if ($this->hadLock) {
 			$payload->{self::HAD_LOCK} = true;
 		}

@@ -7,9 +7,9 @@ namespace RedisLock\Laravel\Queue;
 use Illuminate\Database\Query\Builder;
 use Illuminate\Queue\DatabaseQueue;
 use Illuminate\Queue\Jobs\DatabaseJob;
-use Illuminate\Queue\Jobs\Job;
 use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Support\Carbon;
+use RedisLock\Laravel\Contention;
 use RedisLock\Laravel\Unique\QueuedJobs;
 use ReflectionProperty;
 
@@ -21,7 +21,13 @@ use ReflectionProperty;
  */
 final class ParkedJobs
 {
-	private const FIELD = 'redislock_parked';
+	private const FIELD = Contention::PARKED;
+
+	/** How many rows a wake-up tries. */
+	private const CANDIDATES = 20;
+
+	/** How many of the table's newest rows it searches if the queue has a backlog. */
+	private const NEWEST = 200;
 
 	/** A job that is parked again replaces its earlier entry. */
 	private const ADD = <<<'LUA'
@@ -57,36 +63,25 @@ final class ParkedJobs
 	/** @return array<string, string> what add() needs in the job's payload */
 	public function fields(): array
 	{
-		// In Redis, the job's place in line. In a database, the id: a job that backs off later has another row.
+		// In Redis, the job's place in line. In a database, its used tries: a job that backs off later has more.
 		return [self::FIELD => $this->job instanceof RedisJob
 			? $this->job->payload()[self::FIELD] ?? sprintf('%.6F', microtime(true))
-			: "$this->tag:{$this->job->getJobId()}"];
+			: "$this->tag-" . ($this->job->attempts() - 1)];
 	}
 
 	/** Releases the job for $delay seconds. */
 	public function add(int $delay): void
 	{
+		$this->job->release($delay);
 		if ($this->job instanceof RedisJob) {
-			$this->job->release($delay);
 			$payload = $this->job->getReservedJob();
 			$place = (string) (float) (json_decode($payload, true)[self::FIELD] ?? 0);
 			$this->evaluate($this->job, self::ADD, $this->job->getRawBody(), $place, $payload, $this->longestDelay + 1);
-			return;
 		}
-		// Laravel's release() would insert a new row, behind all others. This one keeps its place.
-		$row = $this->job->getJobRecord();
-		// @phpstan-ignore property.notFound (the record has the row's columns)
-		$this->rows()->where('id', $this->job->getJobId())->where('reserved_at', $row->reserved_at)->update([
-			'payload' => $this->job->getRawBody(),
-			'attempts' => $this->job->attempts(),
-			'reserved_at' => null,
-			'available_at' => Carbon::now()->getTimestamp() + $delay,
-		]);
-		(new ReflectionProperty(Job::class, 'released'))->setValue($this->job, true);
 	}
 
 	/**
-	 * Moves the job that was parked first to the front of the queue.
+	 * Ends the delay of the job that was parked first. In Redis, it goes to the front of the queue.
 	 *
 	 * @param callable(): bool $isWanted asked only if a job may be parked
 	 */
@@ -99,18 +94,35 @@ final class ParkedJobs
 			return;
 		}
 		$now = Carbon::now()->getTimestamp();
-		// Parked rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
-		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
-			->where(fn (Builder $rows) => $rows->where('available_at', '<=', $now)
-				->orWhere('payload', 'like', "%\"$this->tag:%"))
-			->orderBy('id')->limit(20)->pluck('available_at', 'id');
-		$delayed = $rows->filter(static fn (int|string $at): bool => $at > $now)->keys();
-		foreach ($delayed->isNotEmpty() && $isWanted() ? $delayed : [] as $id) {
-			$row = $this->rows()->where('id', $id)->where('payload', 'like', "%\"$this->tag:$id\"%");
+		$delayed = $this->candidates($now);
+		foreach ($delayed !== [] && $isWanted() ? $delayed : [] as $id => $tries) {
+			// Workers of 1.4 write the second form.
+			$row = $this->rows()->where('id', $id)->where(fn (Builder $row) => $row
+				->where('payload', 'like', "%\"$this->tag-$tries\"%")
+				->orWhere('payload', 'like', "%\"$this->tag:$id\"%"));
 			if ($row->where('available_at', '>', $now)->update(['available_at' => $now]) > 0) {
 				return;
 			}
 		}
+	}
+
+	/** @return array<int|string> by id, the used tries of some delayed rows that name the lock */
+	private function candidates(int $now): array
+	{
+		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
+			->orderBy('id')->limit(self::CANDIDATES);
+		$namesLock = fn (Builder $rows) => $rows->where('payload', 'like', "%\"$this->tag%");
+		// Counting ready rows too ends the search at a backlog, however long it is.
+		$first = $rows->clone()
+			->where(fn (Builder $rows) => $rows->where('available_at', '<=', $now)->orWhere($namesLock))
+			->get(['id', 'available_at', 'attempts']);
+		$delayed = $first->where('available_at', '>', $now);
+		if ($delayed->isEmpty() && count($first) === self::CANDIDATES) {
+			// A parked job goes to the end of the queue, and the backlog may be done long before its delay.
+			$start = $rows->newQuery()->from($rows->from)->useWritePdo()->max('id') - self::NEWEST;
+			$delayed = $rows->where('id', '>', $start)->where('available_at', '>', $now)->where($namesLock);
+		}
+		return $delayed->pluck('attempts', 'id')->all();
 	}
 
 	/** The keys begin with that of the queue, so they share its slot in a cluster. */
