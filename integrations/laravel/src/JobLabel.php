@@ -16,13 +16,25 @@ use RedisLock\Worker\Holder;
  */
 final class JobLabel
 {
-	/** The job's class, and the id that failed_jobs and queue:retry use. */
-	public static function of(object $job): string
+	/**
+	 * The job's class, and the id that failed_jobs and queue:retry use.
+	 *
+	 * @param bool $wakes after its release, the job will wake one that is parked in its queue
+	 */
+	public static function of(object $job, bool $wakes = false): string
 	{
-		$payload = self::queued($job)?->payload();
+		$queued = self::queued($job);
+		$payload = $queued?->payload();
+		$note = $wakes && $queued !== null ? self::wakeNote($queued) : '';
 		// A label is cut to 200 bytes, and mayBe() needs the id.
-		$class = mb_strcut((string) ($payload['displayName'] ?? get_debug_type($job)), 0, 163);
-		return rtrim("$class " . ($payload['uuid'] ?? ''));
+		$class = mb_strcut((string) ($payload['displayName'] ?? get_debug_type($job)), 0, 163 - strlen($note));
+		return rtrim("$class$note " . ($payload['uuid'] ?? ''));
+	}
+
+	/** Whether the holder will wake a job that is parked in the queue of this one. Null: it is unknown. */
+	public static function wakes(Job $queued, ?Holder $holder): bool
+	{
+		return $holder !== null && !$holder->isFinished && str_contains($holder->label, self::wakeNote($queued));
 	}
 
 	/** Whether the holder may be an earlier delivery of this job, which has not finished. Null: it is unknown. */
@@ -47,5 +59,11 @@ final class JobLabel
 		// A job without InteractsWithQueue does not know its entry in the queue.
 		$running = CallStack::find(Job::class, 'fire');
 		return ($running?->payload()['data']['commandName'] ?? null) === $job::class ? $running : null;
+	}
+
+	/** A hash, because the names can be longer than a label. */
+	private static function wakeNote(Job $queued): string
+	{
+		return ' [wakes ' . hash('xxh32', "{$queued->getConnectionName()} {$queued->getQueue()}") . ']';
 	}
 }

@@ -23,6 +23,7 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock;
 use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Queue\ParkedJobs;
 use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
 use WeakReference;
@@ -90,7 +91,7 @@ final class ParkingTest extends ContendedQueueTestCase
 			default => null,
 		};
 		$name = config("queue.connections.$queue.queue");
-		($lock = Cache::lock('a', 100))->get();
+		$lock = $this->hold(seconds: 100, queue: $name);
 		array_map(fn ($id) => dispatch(self::job($id)), ['1', '2', '3']);
 		$this->runJobs(3, $name);
 		// They return by themselves, in any order, and keep their places.
@@ -115,7 +116,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	public function testTheHolderEndsJustBeforeTheJobIsParked($queue): void
 	{
 		$this->useQueue($queue);
-		($lock = Cache::lock('a', 600))->get();
+		$lock = $this->hold();
 		app('log')->listen(fn () => $lock->release());
 		dispatch(self::job('1'));
 		$this->runJobs(2);
@@ -133,7 +134,7 @@ final class ParkingTest extends ContendedQueueTestCase
 		$steps = 0;
 		do {
 			$this->travelBack();
-			($lock = Cache::lock('a', 600))->get();
+			$lock = $this->hold();
 			// As in Laravel, the kill may cost a try.
 			dispatch(tap(self::job('parked'), fn ($job) => $job->tries = $event === 'JobProcessing' ? 2 : 1));
 			if ($event === 'JobProcessed') {
@@ -210,7 +211,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	public function testAChainABatchAndAJobThatIsUniqueUntilProcessing($queue): void
 	{
 		$this->useQueue($queue);
-		($lock = Cache::lock('a', 600))->get();
+		$lock = $this->hold();
 		$fenced = Fenced::writes('a')->releaseAfter(600, 600);
 		Bus::chain([self::job('first'), self::job('second')])->dispatch();
 		$batch = Bus::batch([new ScriptedJob(fn () => null, [new SkipIfBatchCancelled(), $fenced])])->dispatch();
@@ -277,7 +278,7 @@ final class ParkingTest extends ContendedQueueTestCase
 		};
 		dispatch((new PlainJob('1'))->through($middleware));
 		// The lease ends while the job waits.
-		Queue::before(fn () => Cache::client()->lock('a', 0.3, false)->acquire());
+		Queue::before(fn () => $this->hold(seconds: 0.3));
 		$this->runJobs();
 		$this->assertSame([0, ['1']], [$this->refusals(), $this->jobsThatSaid()]);
 	}
@@ -291,7 +292,7 @@ final class ParkingTest extends ContendedQueueTestCase
 		$before = $case === 'harmless middleware' ? [new SkipIfBatchCancelled(), Fenced::writes('b')] : [];
 		dispatch((new PlainJob('1'))->through([...$before, Fenced::writes('a')]));
 		// The lease would end during a wait of 2 s.
-		Queue::before(fn () => Cache::client()->lock('a', 1.8, false)->acquire());
+		Queue::before(fn () => $this->hold(seconds: 1.8));
 		$this->runJobs();
 		$this->assertSame([1, []], [$this->refusals(), $this->jobsThatSaid()]);
 	}
@@ -331,10 +332,10 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->assertSame(1, $this->waitsOf(fn () => $this->park(self::job('3'))));
 	}
 
-	public function testAParkedJobKeepsItsRowOnEachDatabase(): void
+	public function testWakingOnEachDatabase(): void
 	{
 		$this->useQueue('database');
-		foreach (['mysql', 'sqlite'] as $connection) {
+		foreach (['mysql', 'pgsql', 'sqlite'] as $connection) {
 			config(['queue.connections.database.connection' => $connection]);
 			config(['queue.connections.database.table' => $this->id]);
 			app()->forgetInstance('queue');
@@ -350,20 +351,75 @@ final class ParkingTest extends ContendedQueueTestCase
 				}
 			});
 			array_map(fn ($id) => $this->park(self::job($id)), ['1', '2']);
-			$this->assertSame([1, 2], DB::connection($connection)->table($this->id)->orderBy('id')->pluck('id')->all());
 			dispatch(self::job('holder'));
 			dispatch(new PlainJob('backlog'));
 			$this->runJobs(4);
 			$this->assertSame(['holder', '1', '2', 'backlog'], $this->jobsThatSaid());
+
+			// This job is parked behind a backlog, which is still there when the holder ends.
+			dispatch(new ScriptedJob(fn () => $this->runJobs(), [Fenced::writes('a')->releaseAfter(600, 600)]));
+			dispatch(self::job('3'));
+			array_map(fn () => dispatch(new PlainJob('backlog')), range(1, 21));
+			$this->runJobs(23);
+			$this->assertSame([...array_fill(0, 21, 'backlog'), '3'], $this->jobsThatSaid());
 			Schema::connection($connection)->drop($this->id);
 		}
+	}
+
+	public function testARowThatVersion14HasParkedIsWoken(): void
+	{
+		$this->useQueue('database');
+		dispatch(self::job('1')->delay(600));
+		$row = DB::table('jobs')->sole();
+		$field = ['redislock_parked' => hash('xxh128', $this->key('a')) . ":$row->id"];
+		DB::table('jobs')->update(['payload' => json_encode(json_decode($row->payload, true) + $field)]);
+		dispatch(self::job('holder'));
+		$this->runJobs(2);
+		$this->assertSame(['holder', '1'], $this->jobsThatSaid());
+	}
+
+	#[DataProvider('queues')]
+	public function testAJobThatItsSecondLockRequeuesDoesNotWakeItself($queue): void
+	{
+		$this->useQueue($queue);
+		$job = self::job('both');
+		$job->middleware[] = (new Fenced('b'))->releaseAfter(600, 600)->requeueFor(9000);
+		$this->park($job);
+		$this->hold('b');
+		$this->travel(600)->seconds();
+		$this->runJobs(3);
+		$this->assertSame([2, 1], [$this->refusals(), $this->jobsInQueue()]);
+	}
+
+	#[DataProvider('queues')]
+	public function testTwoWorkersWakeAtOnce($queue): void
+	{
+		$this->useQueue($queue);
+		$this->park(self::job('1'));
+		dispatch(new PlainJob('waker'));
+		$jobs = new ParkedJobs(tap(Queue::pop())->delete(), hash('xxh128', $this->key('a')), 600);
+		$jobs->wakeOne(function () use ($jobs) {
+			$jobs->wakeOne(fn () => true);
+			return true;
+		});
+		$this->runJobs(2);
+		$this->assertSame(['1'], $this->jobsThatSaid());
+		$this->assertNothingLeft();
+	}
+
+	public function testAWakeUpNotifiesAWorkerThatBlocks(): void
+	{
+		$this->park(self::job('1'));
+		dispatch(self::job('holder'));
+		$this->runJobs();
+		$this->assertCount(1, $this->redis(2)->keys("*$this->id:notify"));
 	}
 
 	public function testAnOverdueJobWaitsAmongOtherCallers(): void
 	{
 		$this->park(self::job('overdue'));
 		$this->travel(600)->seconds();
-		Queue::before(fn () => Cache::client()->lock('a', 0.3, false, label: false)->acquire());
+		Queue::before(fn () => $this->hold(seconds: 0.3));
 		$this->runJobs();
 		$this->assertSame(['overdue'], $this->jobsThatSaid());
 		$this->assertNothingLeft();
@@ -406,11 +462,19 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->assertNothingLeft();
 	}
 
-	/** Runs the job while a caller holds the lock whose release wakes nobody. */
+	/** With the label of a job of that queue, so that others are parked at once. Its release wakes nobody. */
+	private function hold($name = 'a', $seconds = 600, $queue = null): RedisLock
+	{
+		$label = 'Holder [wakes ' . hash('xxh32', "$this->queue " . ($queue ?? $this->id)) . ']';
+		$this->assertNotNull(($lock = Cache::client()->lock($name, $seconds, false, label: $label))->acquire());
+		return $lock;
+	}
+
+	/** Runs the job while its lock is held. */
 	private function park($job, $name = 'a'): void
 	{
 		$before = $this->refusals();
-		($lock = Cache::lock($name, 600))->get();
+		$lock = $this->hold($name, queue: $job->queue);
 		dispatch($job);
 		$this->runJobs(1, $job->queue);
 		$lock->release();

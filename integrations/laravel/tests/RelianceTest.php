@@ -72,8 +72,8 @@ require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
  *
  * Queue/, CallStack::jobMiddleware()
  *   Job::$released, DatabaseJob::$database, DatabaseQueue::$table; rows are popped by id; the keys :delayed and
- *   :notify; stack: Pipeline, dispatchThroughMiddleware.
- *   On a change: ReflectionException; ParkingTest, OutlivingJobTest.
+ *   :notify; stack: Pipeline, dispatchThroughMiddleware, Worker::process.
+ *   On a change: ReflectionException; ParkingTest, OutlivingJobTest, TenantJobTest.
  *
  * Unique/QueuedJobs
  *   getQueueRedisKey(); the keys :delayed and :reserved; drivers' texts for a refusal.

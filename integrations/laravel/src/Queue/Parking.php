@@ -8,7 +8,9 @@ use Closure;
 use Illuminate\Support\Carbon;
 use RedisLock\Client;
 use RedisLock\Laravel\Contention;
+use RedisLock\Laravel\JobLabel;
 use RedisLock\Laravel\Store;
+use RedisLock\Mutex;
 use RedisLock\Worker\Holder;
 
 /**
@@ -27,9 +29,15 @@ final class Parking
 	/** The tag of the lock that this worker's last job did not get. A burst of jobs for it need not wait one by one. */
 	private static ?string $lastRefused = null;
 
+	/** @var array<string, Mutex> by name: the pauses that this worker has begun behind holders that wake nobody */
+	private static array $pauses = [];
+
 	private readonly Client $client;
 
 	private readonly string $tag;
+
+	/** Of the lock that lets only one worker of the queue wait. */
+	private readonly string $waiterName;
 
 	private readonly ParkedJobs $jobs;
 
@@ -42,6 +50,7 @@ final class Parking
 	) {
 		$this->client = $store->client();
 		$this->tag = hash('xxh128', $store->lockPrefix() . $name);
+		$this->waiterName = "redislock:waiter:$this->tag:{$contention->job->getQueue()}";
 		$this->jobs = new ParkedJobs($contention->job, $this->tag, $longestDelay);
 	}
 
@@ -59,11 +68,22 @@ final class Parking
 		$mustWait = $deadline - $now <= $this->longestDelay || !$isRepeatable;
 		$moment = self::$lastRefused === $this->tag ? 0.0 : self::MOMENT;
 		$fence = $acquire($mustWait ? $fullWait : $moment);
-		if ($fence === null && !$mustWait && $now - $this->contention->since > $fullWait) {
-			$fence = $this->waitInLine($acquire, $fullWait);
+		if ($fence === null && !$mustWait) {
+			$fence = $this->waitInLine($acquire, $fullWait, isOverdue: $now - $this->contention->since > $fullWait);
 		}
 		self::$lastRefused = $fence === null ? $this->tag : null;
 		return $fence;
+	}
+
+	/** Call it when the job has its lock. */
+	public function acquired(): void
+	{
+		// The long holder has gone, so the next one is worth a wait again.
+		if (isset(self::$pauses[$this->waiterName])) {
+			rescue(fn (): bool => self::$pauses[$this->waiterName]->release());
+			unset(self::$pauses[$this->waiterName]);
+		}
+		$this->wakeAfterJob();
 	}
 
 	public function park(int $delay): void
@@ -75,29 +95,37 @@ final class Parking
 	}
 
 	/** Not if somebody has the lock again: the woken job would only be parked once more. */
-	public function wakeAfterJob(): void
+	private function wakeAfterJob(): void
 	{
 		$isFree = fn (): bool => !$this->client->inspect($this->name)['held'];
 		AfterJob::add($this->contention->job, fn () => $this->jobs->wakeOne($isFree));
 	}
 
 	/**
-	 * Callers that wait, and jobs of other queues, could keep the lock from parked jobs for ever. So one worker for
-	 * each lock and queue waits among them, unless the holder has outlasted such a wait already.
+	 * One worker for each lock and queue waits if the holder will not wake the job. It also waits for an overdue job,
+	 * because other waiters could keep the lock from parked jobs for ever. Nobody waits for a holder that has outlasted
+	 * such a wait already.
 	 *
 	 * @param Closure(float): ?int $acquire
 	 */
-	private function waitInLine(Closure $acquire, float $wait): ?int
+	private function waitInLine(Closure $acquire, float $wait, bool $isOverdue): ?int
 	{
-		if (time() - (Holder::find($this->client, $this->name)->since ?? time()) > $wait) {
+		$holder = Holder::find($this->client, $this->name);
+		$wakes = JobLabel::wakes($this->contention->job, $holder);
+		if (($wakes && !$isOverdue) || time() - ($holder->since ?? time()) > $wait) {
 			return null;
 		}
-		$queue = $this->contention->job->getQueue();
-		[$client, $name] = $this->store->locate("redislock:waiter:$this->tag:$queue", false);
+		[$client, $name] = $this->store->locate($this->waiterName, false);
 		$waiter = $client->lock($name, self::PAUSE, autoRelease: false);
-		$fence = rescue(static fn (): ?int => $waiter->acquire()) === null ? null : $acquire($wait);
+		if (rescue(static fn (): ?int => $waiter->acquire()) === null) {
+			return null;
+		}
+		$fence = $acquire($wait);
 		if ($fence !== null) {
 			rescue(static fn (): bool => $waiter->release());
+		} elseif (!$wakes) {
+			self::$pauses = array_filter(self::$pauses, static fn (Mutex $pause): bool => $pause->isHeld());
+			self::$pauses[$this->waiterName] = $waiter;
 		}
 		return $fence;
 	}
