@@ -121,6 +121,14 @@ final class OutlivingJobTest extends ContendedQueueTestCase
 		$this->assertNothingLeft();
 	}
 
+	public function testAJobThatTakesTooLongLeavesARecord(): void
+	{
+		config(['queue.connections.redis.retry_after' => 2]);
+		dispatch(new ScriptedJob(fn () => sleep(1), [(new Fenced('a'))->dontRelease()]));
+		$this->runJobs();
+		$this->assertCount(1, $this->redis()->keys($this->key('redislock:job:*:finished')));
+	}
+
 	/** A worker begins a job with two tries. Its second delivery meets that lock three times. */
 	private function deliverTwice($attempts, $startWorker = null): Process
 	{
