@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Console;
 
 use RedisLock\Laravel\LockConnection;
 use RedisLock\Laravel\LockStores;
+use RedisLock\Laravel\Settings;
 
 /**
  * The hints of the doctor command about config/cache.php.
@@ -57,8 +58,9 @@ final class CacheCheck
 	/** @param array<string, mixed> $cache */
 	private static function databaseOfCache(array $cache): ?string
 	{
+		$name = Settings::name($cache['connection'] ?? 'default');
 		return self::database(static fn (): mixed =>
-			(new LockConnection(app(), $cache['connection'] ?? 'default', null))->clientArguments('')[0]);
+			(new LockConnection(app(), $name, null))->clientArguments('')[0]);
 	}
 
 	/** @return string|null a server and its database, without login and options; null: a quorum, or unknown */

@@ -77,7 +77,7 @@ final class SettingsCheck
 		if (!empty($store['servers'])) {
 			return [];
 		}
-		$connection = $store['lock_connection'] ?? $store['connection'] ?? 'default';
+		$connection = Settings::name($store['lock_connection'] ?? $store['connection'] ?? 'default');
 		$server = rescue(static fn () => ConnectorSettings::parse(config("database.redis.$connection")), [0], false);
 		$host = $server['host'] ?? null;
 		$subject = "the Redis connection \"$connection\"";
