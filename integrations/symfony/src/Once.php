@@ -5,6 +5,7 @@ namespace RedisLock\Symfony;
 
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Writes\UnfinishedException;
+use RedisLock\Symfony\Writes\OnceTransaction;
 use RedisLock\Symfony\Writes\Prefix;
 
 /**
@@ -15,7 +16,7 @@ use RedisLock\Symfony\Writes\Prefix;
 final class Once
 {
 	/** @internal */
-	public function __construct(private readonly Writes\Once $once, private readonly Prefix $prefix)
+	public function __construct(private readonly OnceTransaction $once, private readonly Prefix $prefix)
 	{
 	}
 

@@ -131,7 +131,7 @@ function check_symfony(CounterDatabase $database): void
 	$scope = Scope::open([$claim = new Claim('a', 5)], ['default']);
 	$db->executeStatement(WRITE);
 	$db->transactional(fn () => $db->executeStatement(WRITE));
-	$hasOnce = class_exists(RedisLock\Symfony\Writes\Once::class);
+	$hasOnce = method_exists(RedisLock\Symfony\Messenger\MessageLock::class, 'once');
 	foreach ($hasOnce ? [1, 2] : [] as $_) {
 		$db->transactional(fn () => FencedConnection::of($db->getNativeConnection(), 'default')
 			->once($claim, 'id', fn () => $db->executeStatement(WRITE), $db->getTransactionNestingLevel(...)));

@@ -20,7 +20,7 @@ use RedisLock\Symfony\Messenger\OnceMiddleware;
 use Throwable;
 
 /** @internal The transaction of MessageLock::once() and of the service Once. */
-final class Once
+final class OnceTransaction
 {
 	public const NO_FENCE = 'once() needs fenceWrites: true, and its connection in redislock.fence_connections. '
 		. 'Work that needs no lock calls RedisLock\Symfony\Once::run(). '
