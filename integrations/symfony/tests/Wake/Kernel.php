@@ -101,8 +101,9 @@ final class Kernel extends BaseKernel
 		$container->extension('doctrine', ['dbal' => ['url' => '%env(DATABASE_URL)%', 'logging' => true]]);
 		$container->extension('redislock', [
 			'dsn' => '%env(REDISLOCK_DSN)%',
+			'timeout' => 20,
 			'fence_connections' => ['default'],
-			'messenger' => $this->settings + ['min_delay' => 600, 'max_delay' => 600, 'limit' => 1, 'ttl' => 600],
+			'messenger' => $this->settings + ['min_delay' => 600, 'max_delay' => 600, 'limit' => 1, 'ttl' => 120],
 		]);
 		$container->services()->set('logger', Probe::class)->tag('messenger.message_handler');
 		$container->services()->set('json', Serializer::class)->factory([Serializer::class, 'create']);

@@ -174,7 +174,7 @@ final class WakeTest extends WakeTestCase
 	{
 		$app = $this->start();
 		$count = getenv('TEST_LONG') ? 10_000 : 1000;
-		$lock = $this->hold();
+		$lock = $this->hold(ttl: 3600.0);
 		$app->send('contended');
 		$app->db->executeStatement("INSERT INTO tasks (body, headers, queue_name, created_at, available_at)
 			SELECT body, headers, queue_name, created_at, available_at FROM tasks, generate_series(2, $count)");
@@ -190,7 +190,8 @@ final class WakeTest extends WakeTestCase
 	{
 		$app = $this->start($driver);
 		$this->park($app, ['another lock'], 'php', 'b');
-		$numbers = static fn (int $count): string => '(SELECT 1 AS n' . str_repeat(' UNION ALL SELECT 1', $count - 1) . ')';
+		$numbers = static fn (int $count): string =>
+			'(SELECT 1 AS n' . str_repeat(' UNION ALL SELECT 1', $count - 1) . ')';
 		$app->db->executeStatement("INSERT INTO tasks (body, headers, queue_name, created_at, available_at)
 			SELECT '', headers, queue_name, created_at, available_at FROM tasks, {$numbers(250)} a, {$numbers(200)} b
 			WHERE delivered_at IS NULL");

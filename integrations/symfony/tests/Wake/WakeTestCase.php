@@ -63,9 +63,9 @@ abstract class WakeTestCase extends TestCase
 	}
 
 	/** Its release wakes nothing. */
-	protected function hold(string $name = 'a'): Mutex
+	protected function hold(string $name = 'a', float $ttl = 120.0): Mutex
 	{
-		$lock = $this->apps[0]->service(Client::class)->lock($name, 600.0);
+		$lock = $this->apps[0]->service(Client::class)->lock($name, $ttl);
 		$this->assertNotNull($lock->acquire());
 		return $lock;
 	}

@@ -73,7 +73,7 @@ final class DoctrineQueue
 
 	/**
 	 * @param array<string, string> $parked the parameters of IS_PARKED
-	 * @return list<mixed> ids
+	 * @return array<mixed> ids
 	 */
 	private function candidates(array $parked, int $latest): array
 	{

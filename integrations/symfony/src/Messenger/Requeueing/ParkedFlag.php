@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger\Requeueing;
 
 use RedisLock\MutexFactory;
+use ValueError;
 
 /**
  * Says in Redis that messages may be parked for a lock, so that the release of any other lock reads no queue.
@@ -16,6 +17,7 @@ use RedisLock\MutexFactory;
 final class ParkedFlag
 {
 	private const OWNER = 'parked';
+	private const LONGEST_QUORUM_TTL = 120.0;
 
 	private readonly string $name;
 
@@ -26,17 +28,26 @@ final class ParkedFlag
 
 	public function setFor(float $seconds): void
 	{
-		if ($this->client->renew($this->name, self::OWNER, $seconds)) {
-			return;
-		}
-		$flag = $this->client->lock($this->name, $seconds);
-		if ($flag->acquire(token: self::OWNER) !== null) {
-			$flag->detach();
+		try {
+			$this->renewOrAcquire($seconds);
+		} catch (ValueError) {
+			$this->renewOrAcquire(self::LONGEST_QUORUM_TTL);
 		}
 	}
 
 	public function isSet(): bool
 	{
 		return $this->client->inspect($this->name)['held'];
+	}
+
+	private function renewOrAcquire(float $ttl): void
+	{
+		if ($this->client->renew($this->name, self::OWNER, $ttl)) {
+			return;
+		}
+		$flag = $this->client->lock($this->name, $ttl);
+		if ($flag->acquire(token: self::OWNER) !== null) {
+			$flag->detach();
+		}
 	}
 }
