@@ -41,6 +41,7 @@ final class IdRowTest extends TestCase
 		foreach (Unfinished::cases() as $cause) {
 			[$first, $second] = [new IdRow($cause->name, null), new IdRow($cause->name, null)];
 			$this->assertSame([true, false], [$first->insert($raw), $second->insert($raw)]);
+			$this->assertSame([true, false], [$first->exists($raw), $second->exists($raw)]);
 			$second->mark($raw, $cause);
 			$this->assertNull($second->readMark($raw));
 			$first->mark($raw, $cause);

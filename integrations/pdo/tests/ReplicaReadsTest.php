@@ -45,6 +45,8 @@ final class ReplicaReadsTest extends TestCase
 	protected function setUp(): void
 	{
 		$this->primary = Server::fresh('pgsql')->connect();
+		// The replica has the previous holder's claim, so only the fence in that row shows that it is behind.
+		(new FenceGuard($this->primary))->claim('a', 4);
 		self::$pool->pause($this->primary);
 		$this->primary->exec(self::WRITE);
 	}
@@ -72,9 +74,11 @@ final class ReplicaReadsTest extends TestCase
 		$this->assertSame(1, (new Job($pdo, 5))->transaction(self::READ));
 	}
 
-	public function testSoDoesAHolderAfterTheGuardsClaim(): void
+	#[TestWith(['a'])]
+	#[TestWith(['a lock without a row'])]
+	public function testSoDoesAHolderAfterTheGuardsClaim(string $name): void
 	{
-		(new FenceGuard($pdo = self::connectWhileBehind()))->claim('a', 5);
+		(new FenceGuard($pdo = self::connectWhileBehind()))->claim($name, 5);
 		$this->assertSame(1, $pdo->query(self::READ)->fetchColumn());
 	}
 
