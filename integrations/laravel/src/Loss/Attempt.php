@@ -37,7 +37,6 @@ final class Attempt
 		Hooks::beforeJob();
 		$worker = WorkerProcess::current();
 		$levels = DatabaseConnections::transactionLevels();
-		// Version 1.0.0 of the extension has no checkpoints, and its guard() interrupts at once.
 		$checkpoints = $this->lock instanceof GuardedMutex
 			? new Checkpoints($this->lock, $loginEvery, $levels, static fn (): bool => self::isSettled($job))
 			: null;
@@ -50,35 +49,26 @@ final class Attempt
 			if ($checkpoints !== null) {
 				$checkpoints->guard($work, $worker ? $grace : INF);
 			} else {
-				if ($grace < INF) {
-					$this->lock->guard($work);
-				} else {
-					$work();
-				}
+				self::runWithoutCheckpoints($this->lock, $work, $grace);
 			}
 		} catch (LostException $lost) {
 			// Thrown below, unless the job had finished undisturbed: then it must not run again.
 		} finally {
 			$interrupted = $this->lock instanceof GuardedMutex
 				? $this->lock->wasInterrupted()
-				: $grace < INF && $returned === [] && ($lost !== null || !$this->lock->isHeld());
+				: $returned === [] && self::seemsInterrupted($this->lock, $grace, $lost);
 			$this->stopped = $interrupted || $checkpoints?->thrown !== null;
-			if ($interrupted && $worker !== null) {
-				$worker->retire($job::class, $this->name);
-			} elseif ($this->stopped) {
-				RedisConnections::reset($interrupted);
-				DatabaseConnections::rollBackTo($levels);
-			}
-			if ($this->stopped || ($returned === [] && !$this->lock->isHeld())) {
-				DatabaseConnections::markStale();
+			if ($this->stopped) {
+				$this->cleanUpAfterStop($job, $interrupted, $worker, $levels);
+			} elseif ($returned === []) {
+				self::cleanUpAfterFailure($this->lock);
 			}
 		}
 		if ($lost !== null && $returned === []) {
 			throw $lost;
 		}
-		// A job that swallowed the exception has skipped work, and must not count as a success.
-		if ($this->stopped && !self::isSettled($job)) {
-			throw $checkpoints->thrown ?? $lost ?? new LostException("The lock \"$this->name\" was lost");
+		if ($this->stopped) {
+			$this->failUnlessSettled($job, $checkpoints->thrown ?? $lost);
 		}
 		return $returned[0] ?? null;
 	}
@@ -88,5 +78,53 @@ final class Attempt
 	{
 		$queued = $job->job ?? null;
 		return $queued instanceof Job && $queued->isDeletedOrReleased();
+	}
+
+	/** Version 1.0.0 of the extension has none, and its guard() interrupts at once. */
+	private static function runWithoutCheckpoints(Mutex $lock, Closure $work, float $grace): void
+	{
+		if ($grace < INF) {
+			$lock->guard($work);
+		} else {
+			$work();
+		}
+	}
+
+	/** For a job that has thrown. Version 1.0.0 of the extension does not say whether it has interrupted. */
+	private static function seemsInterrupted(Mutex $lock, float $grace, ?LostException $lost): bool
+	{
+		return $grace < INF && ($lost !== null || !$lock->isHeld());
+	}
+
+	/**
+	 * An interruption can leave any state half changed, so a worker takes no further job after one.
+	 *
+	 * @param array<string, int> $levels the transaction levels before the job
+	 */
+	private function cleanUpAfterStop(object $job, bool $interrupted, ?WorkerProcess $worker, array $levels): void
+	{
+		if ($interrupted && $worker !== null) {
+			$worker->retire($job::class, $this->name);
+		} else {
+			RedisConnections::reset($interrupted);
+			DatabaseConnections::rollBackTo($levels);
+		}
+		DatabaseConnections::markStale();
+	}
+
+	/** A loss may have caused the job's own exception. */
+	private static function cleanUpAfterFailure(Mutex $lock): void
+	{
+		if (!$lock->isHeld()) {
+			DatabaseConnections::markStale();
+		}
+	}
+
+	/** A job that swallowed the exception has skipped work, and must not count as a success. */
+	private function failUnlessSettled(object $job, ?LostException $lost): void
+	{
+		if (!self::isSettled($job)) {
+			throw $lost ?? new LostException("The lock \"$this->name\" was lost");
+		}
 	}
 }
