@@ -15,7 +15,9 @@ const SCENARIOS = ['short' => '60 × 100 ms', 'long' => '20 × 1 s', 'withdrawal
 /** @return array<string, int|float> as play_burst() in contention_scenarios.php */
 function run_scenario(string $queue, string $form, string $scenario): array
 {
-	$script = __DIR__ . ($queue === 'doctrine' ? '/contention_symfony.php' : '/contention_laravel.php');
+	$script = $queue === 'doctrine'
+		? __DIR__ . '/../integrations/symfony/bench/contention.php'
+		: __DIR__ . '/contention_laravel.php';
 	$command = [...explode("\n", trim((string) getenv('BENCH_PHP'))), $script, $queue, $form, $scenario];
 	$process = proc_open($command, [1 => ['pipe', 'w']], $pipes);
 	$output = $process ? (string) stream_get_contents($pipes[1]) : '';

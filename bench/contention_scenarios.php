@@ -11,7 +11,7 @@ use Closure;
 use Redis;
 use RuntimeException;
 
-/** How many jobs, and the seconds of each. */
+// How many jobs, and the seconds of each.
 const BURSTS = ['short' => [60, 0.1], 'long' => [20, 1.0]];
 
 function form(): string

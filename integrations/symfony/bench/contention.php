@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-// The Symfony application of bench/contention; see contention_scenarios.php.
+// The Symfony application of bench/contention; see bench/contention_scenarios.php.
 
 namespace RedisLock\Bench\Contention;
 
@@ -25,7 +25,7 @@ use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
 
 require getenv('BENCH_SYMFONY_VENDOR') . '/autoload.php';
-require __DIR__ . '/contention_scenarios.php';
+require __DIR__ . '/../../../bench/contention_scenarios.php';
 
 final class Message
 {
