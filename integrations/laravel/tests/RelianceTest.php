@@ -66,7 +66,7 @@ require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
  *   of handle().
  *   On a change: OnceUnfinishedTest, OnceDirectCallTest.
  *
- * Contention
+ * Queue/Contention
  *   release() uses DatabaseJobRecord::$record and RedisJob::$reserved.
  *   On a change: ReflectionException; ContentionTest.
  *
@@ -114,7 +114,7 @@ final class RelianceTest extends TestCase
 {
 	/** Our class => the first major version of Laravel that has it => methods and properties under Illuminate. */
 	private const MEMBERS = [
-		'Contention' => [11 => ['Queue\Jobs\DatabaseJobRecord::$record', 'Queue\Jobs\RedisJob::$reserved']],
+		'Queue\Contention' => [11 => ['Queue\Jobs\DatabaseJobRecord::$record', 'Queue\Jobs\RedisJob::$reserved']],
 		'ConnectorSettings' => [13 => [
 			'Redis\Connectors\PhpRedisConnector::normalizeContext',
 			'Redis\Connectors\PhpRedisConnector::formatClusterPassword',

@@ -9,7 +9,6 @@ use Illuminate\Queue\DatabaseQueue;
 use Illuminate\Queue\Jobs\DatabaseJob;
 use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Support\Carbon;
-use RedisLock\Laravel\Contention;
 use RedisLock\Laravel\Unique\QueuedJobs;
 use ReflectionProperty;
 

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Laravel;
+namespace RedisLock\Laravel\Queue;
 
 use Illuminate\Queue\Events\JobRetryRequested;
 use Illuminate\Queue\Jobs\DatabaseJob;
