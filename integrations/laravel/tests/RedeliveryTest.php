@@ -13,7 +13,7 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
 use RedisLock\Laravel\Fenced;
-use RedisLock\Laravel\JobLabel;
+use RedisLock\Laravel\Queue\JobLabel;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 
 /** dontRelease() drops a duplicate, but not a job that meets the lock of its own earlier delivery. */

@@ -28,7 +28,7 @@ require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
  *   A serialized job in data.command, with ModelIdentifiers; restoreModel(), restoreCollection().
  *   On a change: LogicException for an unknown layout; QueuedModelsTest, RelianceTest.
  *
- * JobLabel
+ * Queue/JobLabel
  *   For a job without InteractsWithQueue: stack Job::fire, and data.commandName.
  *   On a change: BareJobTest.
  *

@@ -7,7 +7,6 @@ namespace RedisLock\Laravel\Queue;
 use Closure;
 use Illuminate\Support\Carbon;
 use RedisLock\Client;
-use RedisLock\Laravel\JobLabel;
 use RedisLock\Laravel\Store;
 use RedisLock\Mutex;
 use RedisLock\Worker\Holder;

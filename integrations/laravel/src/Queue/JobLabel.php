@@ -2,11 +2,12 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel;
+namespace RedisLock\Laravel\Queue;
 
 use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Queue\Jobs\FakeJob;
 use Illuminate\Queue\Jobs\Job;
+use RedisLock\Laravel\CallStack;
 use RedisLock\Worker\Holder;
 
 /**
