@@ -106,8 +106,11 @@ expect_books(22, "with another customer's number", invoices: 1, billed: 100, owe
 add_customer(23);
 DB::transaction(static function (): void {
 	BillCustomer::dispatchSync(23, 'uncommitted');
-	$output = Process::forever()->run('php artisan queue:work --once')->throw()->output();
-	check(preg_match('/BookInvoice.*FAIL/', $output) === 1, 'a follow-up before the commit fails', $output);
+	$worker = 'Queue::exceptionOccurred(fn ($event) => print $event->exception); Artisan::call("queue:work --once");';
+	$log = Process::forever()->run(['php', 'artisan', 'tinker', "--execute=$worker"])->throw()->output();
+	// The reason matters: SQLite's write lock would also fail a job that ignored the missing invoice.
+	$reason = 'No query results for model [App\Models\Invoice]';
+	check(str_contains($log, $reason), 'a follow-up before the commit fails', $log);
 });
 drain();
 expect_books(23, 'after an early follow-up', invoices: 1, billed: 100, owes: 500);
