@@ -123,9 +123,10 @@ final class WakeTest extends WakeTestCase
 		$this->park($app, ['A', 'B', 'C']);
 		$ready = $app->service('messenger.transport.php')->getMessageCount(...);
 		$sender = $this->another();
-		$sender->db->transactional(static function () use ($sender): void {
+		$sender->db->transactional(function () use ($sender): void {
 			$sender->send('in an open transaction', 'sync');
 			$sender->terminate(new Request(), new Response());
+			$this->assertSame([], $sender->probe->statements);
 			$sender->send('request', 'sync');
 		});
 		$this->assertSame(0, $ready());
