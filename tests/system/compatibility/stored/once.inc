@@ -42,6 +42,8 @@ final class Booking implements ShouldQueue
 function start(string $socket, string $database): void
 {
 	laravel_application($socket)['config']->set([
+		// The skip of "released" is reported.
+		'logging.default' => 'null',
 		'database.default' => 'sqlite',
 		'database.connections.sqlite' => ['driver' => 'sqlite', 'database' => $database],
 	]);
