@@ -9,11 +9,14 @@ use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
 use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
+use Symfony\Component\Messenger\Handler\BatchHandlerInterface;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Middleware\StackMiddleware;
+use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
 use Symfony\Component\Messenger\Stamp\FlushBatchHandlersStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 
@@ -47,10 +50,9 @@ final class OnceMiddleware implements MiddlewareInterface
 				$mark();
 			}
 		}
-		// In a batch, the id may be another message's.
-		$batch = $handled->last(NoAutoAckStamp::class) ?? $handled->last(FlushBatchHandlersStamp::class);
 		$unfinished = $attempt->unfinished;
-		if ($unfinished !== null && $batch === null) {
+		// In a batch, the id may be another message's.
+		if ($unfinished !== null && !self::isInBatch($handled)) {
 			throw new UnrecoverableMessageHandlingException($unfinished->getMessage(), 0, $unfinished);
 		}
 		return $handled;
@@ -70,6 +72,20 @@ final class OnceMiddleware implements MiddlewareInterface
 				}
 			}
 		}
+	}
+
+	private static function isInBatch(Envelope $handled): bool
+	{
+		if ($handled->last(NoAutoAckStamp::class) !== null || $handled->last(FlushBatchHandlersStamp::class) !== null) {
+			return true;
+		}
+		// The message that fills a worker's batch has neither stamp.
+		foreach ($handled->last(AckStamp::class) === null ? [] : $handled->all(HandledStamp::class) as $stamp) {
+			if (is_a(explode('::', $stamp->getHandlerName())[0], BatchHandlerInterface::class, true)) {
+				return true;
+			}
+		}
+		return false;
 	}
 
 	private static function countUntilPassed(OnceCall $call, StackInterface $rest): StackInterface

@@ -50,17 +50,20 @@ final class OnceTest extends FenceTestCase
 		$this->assertSame([[true, false, false], [1, 0]], [$results, $this->app->counters()]);
 	}
 
-	/** The second message sets the batch off, so the first one's once() runs during its dispatch. */
+	/** A batch runs during the dispatch of its last message, or of the one with which an idle worker flushes it. */
 	public function testAMarkedIdDoesNotFailAnotherMessageOfTheBatch(): void
 	{
 		$this->app = $this->shop('sqlite');
 		$this->handleOnce();
 		$this->app->other->exec('UPDATE redislock_fences SET checks = ' . Unfinished::AfterCommit->value);
 		$this->assertSame('UnfinishedException', Shop::cause($this->failureOf($this->handleOnce(...))));
-		$skips = new Work(fn () => $this->lock()->once('id', $this->increment(...)));
+		$lock = $this->app->handle(fn () => $this->lock());
+		$skips = new Work(fn () => $lock->once('id', $this->increment(...)));
 		$this->app->queue(new BatchWork($skips), Shop::stamp());
 		$this->app->queue(new BatchWork(new Work()), Shop::stamp('b'));
-		$this->assertSame([['handled', 'handled'], [1, 0]], [$this->app->consume(), $this->app->counters()]);
+		$this->assertSame(['handled', 'handled'], $this->app->consume());
+		$this->app->queue(new BatchWork($skips), Shop::stamp());
+		$this->assertSame([['handled'], [1, 0]], [$this->app->consume(), $this->app->counters()]);
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]
