@@ -18,6 +18,7 @@ define_part phpt       'timed docs tree phpt ops harness polyfill'
 define_part sanitizers 'unit asan coverage'
 define_part linters    'lint tooling'
 define_part simulation 'simulation'
+define_part sweep      'sweep'
 define_part fuzz       'fuzz'
 define_part valgrind   'valgrind matrix:valgrind'
 for version in 11 12; do
