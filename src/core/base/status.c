@@ -79,6 +79,15 @@ static void add_hint(rl_error *error)
 	}
 }
 
+/* The words differ between versions, and for a key that a script has not declared. */
+static bool denies_key(const rl_error *error)
+{
+	const char *denied = strstr(error->message, "permissions to access");
+
+	return (denied != NULL && strstr(denied, " key") != NULL)
+		|| strstr(error->message, "can't access at least one of the keys") != NULL;
+}
+
 rl_status rl_error_set_reply(rl_error *error, const char *where, const char *text, size_t length)
 {
 	static const char no_login[] = "ERR Protocol error: unauthenticated ";
@@ -106,7 +115,13 @@ rl_status rl_error_set_reply(rl_error *error, const char *where, const char *tex
 	error->code[code_length] = '\0';
 	make_printable(error->code);
 	add_hint(error);
-	if (strcmp(error->code, "NOPERM") == 0 || strstr(error->message, "can't run this command") != NULL
+	if (denies_key(error)) {
+		size_t used = strlen(error->message);
+
+		snprintf(error->message + used, sizeof(error->message) - used,
+			" (the ACL user lacks a key pattern: redislock needs ~PREFIX* and ~{PREFIX*}:redislock:*, for a name with "
+			"a hash tag also ~{*}:redislock:*:PREFIX*: see docs/redis-setup.md; ACL LOG on the server names the key)");
+	} else if (strcmp(error->code, "NOPERM") == 0 || strstr(error->message, "can't run this command") != NULL
 			|| strstr(error->message, "ACL failure in script") != NULL) {
 		size_t used = strlen(error->message);
 

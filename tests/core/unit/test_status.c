@@ -158,6 +158,25 @@ static void a_missing_permission_names_the_documentation(void **state)
 	assert_contains_not(error.message, "docs/redis-setup.md");
 }
 
+static void a_missing_key_pattern_asks_for_no_command(void **state)
+{
+	static const char *const replies[] = {
+		"NOPERM this user has no permissions to access one of the keys used as arguments",
+		"NOPERM No permissions to access a key",
+		"NOPERM User app has no permissions to access the 'redislock:job' key",
+		"ERR ACL failure in script: No permissions to access a key",
+		"ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
+	};
+
+	(void) state;
+	for (size_t i = 0; i < sizeof(replies) / sizeof(replies[0]); i++) {
+		const rl_error error = reply_error_text(replies[i]);
+
+		assert_contains(error.message, "~{PREFIX*}:redislock:*");
+		assert_contains_not(error.message, "+eval");
+	}
+}
+
 /* The hint is appended to a message that may be full already. */
 static void a_missing_permission_with_a_long_text_fits(void **state)
 {
@@ -235,6 +254,7 @@ int main(void)
 		cmocka_unit_test(a_missing_password_is_noauth_whatever_the_words),
 		cmocka_unit_test(a_full_server_is_recognized),
 		cmocka_unit_test(a_missing_permission_names_the_documentation),
+		cmocka_unit_test(a_missing_key_pattern_asks_for_no_command),
 		cmocka_unit_test(a_missing_permission_with_a_long_text_fits),
 		cmocka_unit_test(some_errors_pass_by_themselves),
 		cmocka_unit_test(only_a_server_error_is_transient),

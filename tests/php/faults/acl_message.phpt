@@ -102,9 +102,15 @@ foreach ([1, 0] as $without) {
 		}
 		check($said instanceof RedisLock\ServerException && $said->redisCode === 'NOPERM', "without $keys[$without]: $call is refused", said: $said);
 		check($said instanceof Throwable && str_contains($said->getMessage(), 'key') && str_contains($said->getMessage(), 'ACL'), "without $keys[$without]: $call says that it is about keys, and where the right ones are", said: $said);
+		$message = $said->getMessage();
+		check(
+			str_contains(str_replace('PREFIX', 'redislock:', $message), $keys[$without]) && !str_contains($message, '+eval'),
+			"without $keys[$without]: $call names that pattern, and no command",
+			said: $said,
+		);
 	}
 }
 done();
 ?>
 --EXPECT--
-79 checks passed
+100 checks passed
