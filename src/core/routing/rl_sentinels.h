@@ -20,6 +20,7 @@ typedef struct rl_sentinels {
 	int64_t reopen_at[RL_SENTINELS_MAX];           /* when a connection from an earlier call is replaced; 0: it is new */
 	bool searching;                                /* no master is known, and no sentinel has named one yet */
 	bool timed_out;                                /* one of them did */
+	bool unresolved;                               /* one of them was given up while it waited for DNS */
 	uint64_t revision;                             /* of the map when they were asked */
 	int64_t started;
 	int64_t until;

@@ -13,6 +13,7 @@ static void close_question(rl_sentinels *sentinels, int i, bool reusable)
 {
 	rl_pool *pool = sentinels->client->runtime->connections;
 
+	sentinels->unresolved |= rl_connection_is_resolving(sentinels->connections[i]);
 	if (reusable) {
 		rl_pool_give(pool, sentinels->connections[i]);
 	} else {
@@ -226,7 +227,8 @@ rl_endpoint *rl_sentinels_decide(rl_sentinels *sentinels)
 	if (master != NULL) {
 		rl_masters_set(masters, master, runtime->connections);
 	} else if (late || sentinels->timed_out || sentinels->error.status == RL_OK) {
-		rl_error_set(&sentinels->error, RL_CONNECTION, "%s: no sentinel answers", sentinels->client->endpoint->display);
+		rl_error_set(&sentinels->error, RL_CONNECTION, "%s: no sentinel answers%s", sentinels->client->endpoint->display,
+			sentinels->unresolved ? RL_DNS_HINT : "");
 		sentinels->error.timed_out = silent;
 	}
 	return master;

@@ -1,5 +1,5 @@
 --TEST--
-A look-up that is too slow for one call serves the next ones
+A look-up that is too slow for one call serves the next ones, and the failure names DNS
 --EXTENSIONS--
 redislock
 --SKIPIF--
@@ -47,7 +47,21 @@ for ($i = 1; $i <= 3; $i++) {
 	$server->connect()->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
 }
 check($asked() === 1, 'and has asked anew');
+
+$deployments = [
+	'one server' => 'redis://one.test',
+	'TLS' => 'rediss://tls.test',
+	'cluster' => 'redis://node1.test?seed=node2.test:6379',
+	'Sentinel' => 'redis://sentinel.test?sentinel=main',
+	'quorum' => 'redis://a.test,redis://b.test,redis://c.test',
+];
+foreach ($deployments as $what => $dsn) {
+	foreach ([0.05, 10.0] as $connectTimeout) {
+		$each = (new RedisLock\Client($dsn, connectTimeout: $connectTimeout, timeout: 0.1, persistent: false))->lock('job');
+		throws(RedisLock\FailureException::class, $each->acquire(...), "$what names the cause", 'DNS', 'connect_timeout and timeout');
+	}
+}
 done();
 ?>
 --EXPECT--
-12 checks passed
+22 checks passed
