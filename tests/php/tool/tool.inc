@@ -148,8 +148,14 @@ function tool_json(array $words, array $environment = [], int $status = 0): arra
 /** What doctor says with --json. @param list<string> $words @return array{ok: bool, ids: array<string, array>, status: int, fine: list<string>} the first finding of each id */
 function doctor(array $words, array $environment = []): array
 {
+	// In a correct installation, php.ini selects the same locks as the variables.
+	$variables = tool_environment($environment);
+	$settings = array_filter([
+		'redislock.servers' => ($variables['REDISLOCK_SERVERS'] ?? '') ?: null,
+		'redislock.prefix' => $variables['REDISLOCK_PREFIX'] ?? null,
+	], is_string(...));
 	// Not where we are: there is a composer.json, and doctor would look at all of this repository.
-	$ran = tool(['doctor', '--json', ...$words], $environment, folder: sys_get_temp_dir());
+	$ran = tool(['doctor', '--json', ...$words], $environment, settings: $settings, folder: sys_get_temp_dir());
 	$said = json_decode($ran['out'], true);
 	is_array($said) && isset($said['findings']) || throw new RuntimeException("doctor: $ran[status] $ran[out] $ran[err]");
 	$ids = [];

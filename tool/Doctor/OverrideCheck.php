@@ -1,0 +1,60 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Tool\Doctor;
+
+use RedisLock\Client;
+use RedisLock\Internal;
+use RedisLock\Tool\Text;
+
+/** Only the tool reads its options and variables. If they differ from php.ini, `run` and PHP can both get a lock. */
+final class OverrideCheck implements Check
+{
+	public function title(): string
+	{
+		return 'the tool and php.ini select the same locks';
+	}
+
+	/** @return iterable<Finding> */
+	public function findings(Patient $patient): iterable
+	{
+		$tool = self::describe($patient->context->servers(), $patient->context->prefix);
+		try {
+			$php = self::describe(Internal::servers(new Client()), (string) ini_get('redislock.prefix'));
+		} catch (\ValueError) {
+			$php = 'an invalid redislock.servers';
+		}
+		if ($tool !== $php) {
+			yield Finding::hint(
+				'ini-differs',
+				null,
+				"the tool uses $tool, but `new RedisLock()` uses $php: the extension reads no environment variable",
+				'set redislock.servers and redislock.prefix in php.ini, unless your code passes them to its Client. '
+					. 'Otherwise `redislock run` and PHP may not exclude each other',
+			);
+		}
+	}
+
+	/**
+	 * Names what decides where a lock is. A login or a timeout does not, nor does the order of the servers.
+	 *
+	 * @param list<array<string, mixed>> $servers
+	 */
+	private static function describe(array $servers, string $prefix): string
+	{
+		$names = array_map(self::describeServer(...), $servers);
+		sort($names);
+		return Text::printable(implode(', ', $names) . " with the prefix \"$prefix\"");
+	}
+
+	/** @param array<string, mixed> $server */
+	private static function describeServer(array $server): string
+	{
+		$addresses = preg_replace('/^localhost:/i', '127.0.0.1:', [$server['address'], ...$server['seeds']]);
+		sort($addresses);
+		return ($server['sentinel'] === null ? '' : "the master \"$server[sentinel]\" of ")
+			. implode(' or ', array_unique($addresses))
+			. ($server['database'] === 0 ? '' : " (database $server[database])");
+	}
+}
