@@ -8,7 +8,7 @@ enum {
 /* The nodes that may lack the lease. 0: none, or the lease is over. */
 static uint32_t suspects_of(const rl_repairer *repairer, const rl_request *renewal, const rl_refusals *refusals)
 {
-	const rl_scheduled *lease = renewal->subject;
+	const rl_scheduled_lease *lease = renewal->subject;
 
 	if (renewal->outcome != RL_REQUEST_YES || lease->copies == NULL || atomic_load(&lease->kept.ended)) {
 		return 0;
@@ -16,7 +16,7 @@ static uint32_t suspects_of(const rl_repairer *repairer, const rl_request *renew
 	return rl_repair_suspects(lease->copies, repairer->client, refusals);
 }
 
-static void add(rl_repairer *repairer, rl_scheduled *lease, uint32_t nodes)
+static void add(rl_repairer *repairer, rl_scheduled_lease *lease, uint32_t nodes)
 {
 	atomic_fetch_add(&lease->kept.references, 1);
 	atomic_fetch_add(&lease->copies->references, 1);
@@ -25,7 +25,7 @@ static void add(rl_repairer *repairer, rl_scheduled *lease, uint32_t nodes)
 		.nodes = nodes};
 }
 
-static void postpone(const rl_repairer *repairer, rl_scheduled *lease, int64_t moment)
+static void postpone(const rl_repairer *repairer, rl_scheduled_lease *lease, int64_t moment)
 {
 	const int64_t not_before = atomic_load(&lease->copies->not_before);
 
@@ -42,7 +42,7 @@ void rl_repairer_consider(rl_repairer *repairer, rl_request *const *renewals, in
 	rl_repair_read_refusals(repairer->client, &refusals);
 	for (int i = 0; i < count; i++) {
 		const uint32_t nodes = suspects_of(repairer, renewals[i], &refusals);
-		rl_scheduled *lease = renewals[i]->subject;
+		rl_scheduled_lease *lease = renewals[i]->subject;
 
 		if (nodes == 0) {
 			continue;
@@ -82,7 +82,7 @@ void rl_repairer_step(rl_repairer *repairer, rl_watchlist *watchlist)
 
 		if (item->retry_at != 0) {
 			/* A lease begins with its rl_kept. */
-			rl_schedule_renew_by(repairer->schedule, (rl_scheduled *) item->kept, item->retry_at);
+			rl_schedule_renew_by(repairer->schedule, (rl_scheduled_lease *) item->kept, item->retry_at);
 		}
 	}
 	rl_repairer_free(repairer);
