@@ -316,8 +316,6 @@ PHP_METHOD(RedisLock_Client, inspect)
 		error.status = status;
 		php_redislock_throw(client, &error);
 	}
-	rl_buffer_free(&inspection.token);
-	rl_buffer_free(&inspection.holders);
-	rl_buffer_free(&inspection.details);
+	rl_inspection_free(&inspection);
 	rl_keys_free(&keys);
 }

@@ -9,21 +9,28 @@
 #include "../call/rl_request.h"
 #include "rl_lock.h"
 
-/* What Redis knows of a lock. */
+/* What Redis knows of a lock. The caller frees it with rl_inspection_free(). */
 typedef struct rl_inspection {
 	bool held;
-	rl_buffer token;                  /* freed by the caller with rl_buffer_free() */
+	rl_buffer token;
 	int64_t remaining_ms;             /* -1: it has no time to live */
 	int64_t fence;                    /* the last one handed out, 0: none is stored */
 	bool waiters;
 	/*
 	 * If permits are in use there is no token, but for each holder: ms that are left, permits, length of the token, the token.
-	 * Only if the keys are made for permits. Freed by the caller.
+	 * Only if the keys are made for permits.
 	 */
 	rl_buffer holders;
-	/* With keys.has_details, for each holder: the length of its record, a space, the record. Freed by the caller. */
+	/* With keys.has_details, for each holder: the length of its record, a space, the record. */
 	rl_buffer details;
 } rl_inspection;
+
+static inline void rl_inspection_free(rl_inspection *inspection)
+{
+	rl_buffer_free(&inspection->token);
+	rl_buffer_free(&inspection->holders);
+	rl_buffer_free(&inspection->details);
+}
 
 /* More about a release than its status. */
 typedef struct rl_release_result {

@@ -344,9 +344,7 @@ static rl_status inspect(rl_call *call, const rl_keys *keys, rl_inspection *insp
 	}
 	rl_round_end(&round);
 	for (int i = 0; i < call->client->node_count; i++) {
-		rl_buffer_free(&inspections[i].token);
-		rl_buffer_free(&inspections[i].holders);
-		rl_buffer_free(&inspections[i].details);
+		rl_inspection_free(&inspections[i]);
 	}
 	rl_buffer_free(&node_key);
 	return status;

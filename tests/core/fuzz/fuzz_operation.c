@@ -184,9 +184,7 @@ static rl_status inspect(void)
 	rl_inspection inspection;
 	rl_status status = rl_inspect(client, &lock.keys, &inspection, &error);
 
-	rl_buffer_free(&inspection.token);
-	rl_buffer_free(&inspection.holders);
-	rl_buffer_free(&inspection.details);
+	rl_inspection_free(&inspection);
 	return status;
 }
 

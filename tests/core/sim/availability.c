@@ -74,8 +74,7 @@ static void inspect(process *process)
 	rl_inspection inspection;
 
 	rl_inspect(&process->client, &process->lock.keys, &inspection, &process->error);
-	rl_buffer_free(&inspection.token);
-	rl_buffer_free(&inspection.details);
+	rl_inspection_free(&inspection);
 }
 
 static bool goes_on(const process *process)

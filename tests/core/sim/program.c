@@ -134,9 +134,7 @@ static void use_token(process *process)
 		default:
 			rules_operation_begins(process, OPERATION_INSPECT, 0, -1);
 			status = rl_inspect(&process->client, &process->lock.keys, &inspection, &process->error);
-			rl_buffer_free(&inspection.token);
-			rl_buffer_free(&inspection.holders);
-			rl_buffer_free(&inspection.details);
+			rl_inspection_free(&inspection);
 			break;
 	}
 	rules_operation_ends(process, status);

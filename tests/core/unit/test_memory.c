@@ -523,7 +523,7 @@ static rl_status inspect(rl_client *client, rl_lock *lock, rl_error *error)
 	rl_inspection inspection;
 	rl_status status = rl_inspect(client, &lock->keys, &inspection, error);
 
-	rl_buffer_free(&inspection.token);
+	rl_inspection_free(&inspection);
 	return status;
 }
 

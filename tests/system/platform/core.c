@@ -185,7 +185,7 @@ static void one_after_the_other(const char *dsn)
 	EXPECT(rl_lock_renew(&first.lock, &first.client, 25 * 1000, &first.error) == RL_OK);
 	EXPECT(rl_inspect(&second.client, &second.lock.keys, &found, &second.error) == RL_OK);
 	EXPECT(found.held && found.fence == fence && found.remaining_ms > 20 * 1000);
-	rl_buffer_free(&found.token);
+	rl_inspection_free(&found);
 	EXPECT(rl_lock_release(&first.lock, &first.client, &first.error) == RL_OK);
 	EXPECT(rl_lock_release(&first.lock, &first.client, &first.error) == RL_NO);
 	EXPECT(acquire(&second, 0) == RL_OK && second.lock.fence > fence);
@@ -217,7 +217,7 @@ static void release_when_wanted(void *argument)
 			break;
 		}
 		waited = found.waiters;
-		rl_buffer_free(&found.token);
+		rl_inspection_free(&found);
 	}
 	EXPECT(waited);
 	EXPECT(rl_lock_release(&worker->lock, &worker->client, &worker->error) == RL_OK);
