@@ -28,11 +28,23 @@ $cases = [
 	'LinkedLate' => 'class LinkedLate implements Countable { function count() {} }',
 	'LinkedEarly' => 'class LinkedEarly extends ArrayObject { function count() {} }',
 ];
-foreach ($cases as $class => $code) {
+$loadsFirst = function (string $code, string $class) {
+	global $lock;
 	$lock = hold();
 	throws(LostException::class, fn () => $lock->guard(fn () => [eval($code), idle(15000)]), $class, 'not ours');
 	same(true, class_exists($class, false), "$class was loaded first");
-}
+};
+array_walk($cases, $loadsFirst);
+
+// Unlike a closure, a magic method is not taken for a hook that must finish anyway.
+set_error_handler(new class {
+	public function __invoke()
+	{
+		lose_job($GLOBALS['lock']);
+	}
+}, E_DEPRECATED);
+$loadsFirst('class MagicLate implements Countable { function count() {} }', 'MagicLate');
+$loadsFirst('class MagicEarly extends ArrayObject { function count() {} }', 'MagicEarly');
 done();
 --EXPECT--
-8 checks passed
+12 checks passed

@@ -28,7 +28,7 @@ $shop = 'with the prefix "shop:"';
 same(null, $hint([]), 'php.ini alone');
 same(
 	null,
-	$hint(['--servers', "redis://$address?timeout=5", '--prefix', 'shop:'], [], "redis://:s3cret@localhost:$server->port"),
+	$hint(['--servers', "redis://$address?timeout=5"], [], "redis://:s3cret@localhost:$server->port"),
 	'the same locks in other words',
 );
 same($both("$address with the prefix \"cron:\"", "$address $shop"), $hint(['--prefix', 'cron:']), 'a prefix');

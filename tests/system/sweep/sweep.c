@@ -31,8 +31,8 @@ static void request_interrupt(void)
 static int before_opcode(zend_execute_data *frame)
 {
 	static const zend_execute_data *returning_to;
-	const bool has_returned = frame == returning_to;
 	const int opcode = frame->opline->opcode;
+	const bool has_returned = frame == returning_to;
 
 	/* The last opcode has overlooked the exception. */
 	if (EG(exception) != NULL && opcode != ZEND_CATCH) {
