@@ -61,6 +61,7 @@ const SIMPLE = [
 	'suspend' => ['(IN_FIBER ? \Fiber::suspend(<value>) : null)'],
 ];
 
+// No value is a bare `new Box()`. If a loop returns one from a try block, PHP leaks at any exception in it.
 const NESTED = [
 	'call' => [
 		'$this->id(<value>)', '$o->id(<value>, <value>)', '$this->id(y: <value>, x: <value>)',
@@ -68,7 +69,7 @@ const NESTED = [
 		'$o?->obj()?->id(<value>)', '$o->magic(<value>)', 'self::magic(<value>)', '$o(<value>)',
 		'(fn ($x) => <value>)(<value>)', '$this->id(...)(<value>)', '$this->none(<value>)',
 		'\call_user_func($o, <value>)', '\call_user_func_array($o, [<value>])', '$this->ref(<variable>, <value>)',
-		'$this->typed(<text>)', 'new Box(<value>)',
+		'$this->typed(<text>)', '[new Box(<value>)][0]',
 		'(function () use ($o, $n, $s, $l, $c, $k, &$a) { static $z = 0; <statement> return <value>; })()',
 		'assert(<test> || $s)', '(fn () => <value>)->__invoke()', '<fiber>', '<suspend>',
 		'\class_exists(\ucfirst("missing"))', '\trigger_error(<text>)',
@@ -82,6 +83,7 @@ const NESTED = [
 	'text' => [
 		'(<text> . <text>)', '"$s {$this->typed(<text>)} $k"', '"{$l[<test> ? 0 : 1]}-{$l[\abs(1)]}-$s"',
 		'substr(<text>, <test> ? 0 : 1)', '(<test> ? <text> : <text>)', 'str_replace(<text>, <text>, <text>)',
+		'\trim(<text>)', '\trim(<text>, <text>)',
 		'\sprintf("%s-%s", <text>, <text>)', '\gettype(<value>)', '(<text> . new \SplFileInfo(<text>))',
 		'"{$o->file} $s {$o->file}"', 'preg_replace_callback("/^./", fn () => <text>, <text>)',
 		'implode(<text>, [$o, $o->file])', 'strtr($o->file, <text>, $o)', '(fn ($x): string => $x)($o->file)',
@@ -107,7 +109,7 @@ const NESTED = [
 		'<call>', '<array>', '<test>', '(<branch>)', '(<branch>)', '(<branch>)', '(<variable> = <value>)',
 		'($o->p = <value>)', '($o[<value>] = <value>)', '(<array>)[0]', '$o->unknown', '(clone $this->obj())',
 		'($o->list[<text>] ??= <value>)', '([$a, [$b]] = [<value>, <array>])', '((array) <value>)',
-		'(<text> <=> <text>)', '(new class (<value>) extends Box {})', '$this->obj()::NAME',
+		'(<text> <=> <text>)', '[new class (<value>) extends Box {}][0]', '$this->obj()::NAME',
 		'($k * 2 + \strlen(<text>))', '$this->obj()::$shared', '$o->{<text>}', '$o->queue[0]', '\count($o->queue)',
 		'<recent>', 'eval(\'return $c ? \ucfirst($s) : $o->id($l);\')',
 		'(<closure> { <yield> <yield> })()->send(<value>)', '$this->id(z: <value>)',
