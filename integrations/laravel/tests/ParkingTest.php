@@ -366,6 +366,19 @@ final class ParkingTest extends ContendedQueueTestCase
 		}
 	}
 
+	public function testTheDelayDoublesAlthoughNoTryIsUsed(): void
+	{
+		$this->useQueue('database');
+		$this->freezeTime();
+		Cache::lock('a', 600)->get();
+		dispatch((new PlainJob('1'))->through([(new Fenced('a'))->releaseAfter(10, 80)->requeueFor(9000)]));
+		foreach ([10, 20, 40, 80, 80, 80] as $most) {
+			$this->runJobs();
+			$this->assertContains(DB::table('jobs')->sole()->available_at - now()->timestamp, range($most / 2, $most));
+			$this->travel($most)->seconds();
+		}
+	}
+
 	public function testARowThatVersion14HasParkedIsWoken(): void
 	{
 		$this->useQueue('database');
