@@ -38,7 +38,7 @@ require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
  *   The parameter BUS.middleware, before MessengerPass reads it; messenger.senders_locator.
  *   On a change: LogicException for a message that needs a lock.
  *
- * Messenger/Sqs
+ * Messenger/Requeueing/Sqs
  *   The bridge's class names, and AmazonSqsTransport::$handleRetries.
  *   On a change: Nothing: the tests use a stand-in. Compare it with each new bridge.
  *

@@ -8,6 +8,7 @@ use Closure;
 use Psr\Log\LoggerInterface;
 use RedisLock\MutexFactory;
 use RedisLock\Symfony\LockName;
+use RedisLock\Symfony\Messenger\Requeueing\Requeue;
 use RedisLock\Worker\Holder;
 use Symfony\Component\Lock\LockFactory;
 use Symfony\Component\Messenger\Envelope;

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Requeueing;
 
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\RedeliveryStamp;

@@ -2,8 +2,9 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Gates;
 
+use RedisLock\Symfony\Messenger\LockMiddleware;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;

@@ -2,11 +2,12 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Requeueing;
 
 use Psr\Container\ContainerInterface;
-use RedisLock\Symfony\Messenger\Requeueing\Waker;
-use RedisLock\Symfony\Messenger\Requeueing\WokenStamp;
+use RedisLock\Symfony\Messenger\Backoff;
+use RedisLock\Symfony\Messenger\ContentionStamp;
+use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
 use Symfony\Component\Messenger\Stamp\AckStamp;

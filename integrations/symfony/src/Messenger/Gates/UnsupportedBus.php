@@ -1,9 +1,10 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Gates;
 
 use LogicException;
+use RedisLock\Symfony\Messenger\Requirements;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\MessageBusInterface;
 

@@ -2,8 +2,10 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Gates;
 
+use RedisLock\Symfony\Messenger\LockGate;
+use RedisLock\Symfony\Messenger\LockMiddleware;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
