@@ -379,6 +379,27 @@ final class ParkingTest extends ContendedQueueTestCase
 		}
 	}
 
+	public function testAJobWithADeadlineStaysAheadOfABacklog(): void
+	{
+		$this->useQueue('database');
+		Queue::createPayloadUsing(fn () => ['retryUntil' => time() + 1000]);
+		dispatch(new ScriptedJob(fn () => $this->runJobs(), [Fenced::writes('a')->releaseAfter(600, 600)]));
+		dispatch(self::job('parked'));
+		dispatch(new PlainJob('backlog'));
+		$this->runJobs(3);
+		$this->assertSame([1, ['parked', 'backlog']], [$this->refusals(), $this->jobsThatSaid()]);
+		$this->assertNothingLeft();
+	}
+
+	public function testALateWorkerLeavesAnothersReservationOfAKeptRowAlone(): void
+	{
+		$this->useQueue('database');
+		Queue::createPayloadUsing(fn () => ['retryUntil' => time() + 1000]);
+		Queue::before(fn () => DB::table('jobs')->increment('reserved_at', 90));
+		$this->park(self::job('1'));
+		$this->assertNotNull(DB::table('jobs')->sole()->reserved_at);
+	}
+
 	public function testARowThatVersion14HasParkedIsWoken(): void
 	{
 		$this->useQueue('database');

@@ -71,6 +71,20 @@ final class TenantJobTest extends ContendedQueueTestCase
 		$this->assertNothingLeft();
 	}
 
+	public function testBehindALongHolderItIsParkedOutsideTheTenant(): void
+	{
+		$this->useQueue('database');
+		$this->mustWait = false;
+		($other = Cache::lock('a', 600))->get();
+		Bus::chain([$this->report(Fenced::writes('a')->fenceWrites(false)), new PlainJob('next')])->dispatch();
+		$this->runJobs();
+		$other->release();
+		$this->travel(600)->seconds();
+		$this->runJobs(3);
+		$this->assertSame([1, ['next']], [$this->runs, $this->jobsThatSaid()]);
+		$this->assertNothingLeft();
+	}
+
 	public function testWithoutInteractsWithQueue(): void
 	{
 		dispatch(new BareTenantJob(CarriedTenant::find(1), $this->report(self::lock())->script));

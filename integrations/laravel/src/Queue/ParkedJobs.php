@@ -7,6 +7,7 @@ namespace RedisLock\Laravel\Queue;
 use Illuminate\Database\Query\Builder;
 use Illuminate\Queue\DatabaseQueue;
 use Illuminate\Queue\Jobs\DatabaseJob;
+use Illuminate\Queue\Jobs\Job;
 use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Support\Carbon;
 use RedisLock\Laravel\Unique\QueuedJobs;
@@ -62,15 +63,21 @@ final class ParkedJobs
 	/** @return array<string, string> what add() needs in the job's payload */
 	public function fields(): array
 	{
-		// In Redis, the job's place in line. In a database, its used tries: a job that backs off later has more.
-		return [self::FIELD => $this->job instanceof RedisJob
-			? $this->job->payload()[self::FIELD] ?? sprintf('%.6F', microtime(true))
-			: "$this->tag-" . ($this->job->attempts() - 1)];
+		// In Redis, the job's place in line. In a database, what changes if the job backs off later: its id or tries.
+		return [self::FIELD => match (true) {
+			$this->job instanceof RedisJob => $this->job->payload()[self::FIELD] ?? sprintf('%.6F', microtime(true)),
+			$this->hasDeadline() => "$this->tag:{$this->job->getJobId()}",
+			default => "$this->tag-" . ($this->job->attempts() - 1),
+		}];
 	}
 
 	/** Releases the job for $delay seconds. */
 	public function add(int $delay): void
 	{
+		if ($this->job instanceof DatabaseJob && $this->hasDeadline()) {
+			$this->releaseInPlace($this->job, $delay);
+			return;
+		}
 		$this->job->release($delay);
 		if ($this->job instanceof RedisJob) {
 			$payload = $this->job->getReservedJob();
@@ -95,7 +102,6 @@ final class ParkedJobs
 		$now = Carbon::now()->getTimestamp();
 		$delayed = $this->candidates($now);
 		foreach ($delayed !== [] && $isWanted() ? $delayed : [] as $id => $tries) {
-			// Workers of 1.4 write the second form.
 			$row = $this->rows()->where('id', $id)->where(fn (Builder $row) => $row
 				->where('payload', 'like', "%\"$this->tag-$tries\"%")
 				->orWhere('payload', 'like', "%\"$this->tag:$id\"%"));
@@ -103,6 +109,24 @@ final class ParkedJobs
 				return;
 			}
 		}
+	}
+
+	private function hasDeadline(): bool
+	{
+		return (bool) $this->job->retryUntil();
+	}
+
+	/** Laravel's release() inserts a new row behind the backlog, where a job can miss its deadline. */
+	private function releaseInPlace(DatabaseJob $job, int $delay): void
+	{
+		// @phpstan-ignore property.notFound (the record has the row's columns)
+		$this->rows()->where('id', $job->getJobId())->where('reserved_at', $job->getJobRecord()->reserved_at)->update([
+			'payload' => $job->getRawBody(),
+			'attempts' => $job->attempts(),
+			'reserved_at' => null,
+			'available_at' => Carbon::now()->getTimestamp() + $delay,
+		]);
+		(new ReflectionProperty(Job::class, 'released'))->setValue($job, true);
 	}
 
 	/** @return array<int|string> by id, the used tries of some delayed rows that name the lock */
