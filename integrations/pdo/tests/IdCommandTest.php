@@ -35,6 +35,7 @@ final class IdCommandTest extends TestCase
 		$this->record('b')->mark($this->raw, Unfinished::Failed);
 		$this->assertCommand(0, 'since 2023-11-14 22:13:20 UTC%aIt is marked: %scalled fail()', 'a');
 		$this->assertCommand(2, 'not both', 'a', 'resolve forget');
+		$this->assertCommand(2, 'bytes, not 0', '');
 		foreach (['resolve', 'forget'] as $option) {
 			$this->assertCommand(1, 'It is marked%aNothing was changed', 'a', $option, static fn () => false);
 			$this->assertCommand(1, 'is not recorded', 'A', $option, $this->fail(...));

@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Writes;
 
 use Closure;
+use ValueError;
 
 /**
  * The command redislock:once of both frameworks. It changes a row only if that is still as it was shown.
@@ -43,7 +44,11 @@ final class IdCommand
 		if ($resolve && $forget) {
 			return $this->end(self::INVALID, 'Give --resolve or --forget, not both.');
 		}
-		$row = new IdRow($id, null, $this->prefix);
+		try {
+			$row = new IdRow($id, null, $this->prefix);
+		} catch (ValueError $invalid) {
+			return $this->end(self::INVALID, "{$invalid->getMessage()}.");
+		}
 		$recorded = $row->read($this->raw);
 		$this->show($id, $recorded);
 		if (!$resolve && !$forget) {

@@ -16,7 +16,8 @@ final class UnfinishedException extends LogicException
 	{
 		return new self(sprintf(
 			'once() has skipped the id %s, but its work may be unfinished: %s. The callback\'s writes are committed. '
-				. 'Do what is missing, then clear the mark with the command redislock:once %s --resolve',
+				. 'If it wrote nothing, let it run again with redislock:once --forget. '
+				. 'Otherwise do what is missing, then clear the mark with the command redislock:once %s --resolve',
 			IdText::quoted($id),
 			$cause,
 			IdText::asArgument($id),
