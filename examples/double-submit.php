@@ -28,7 +28,7 @@ function purchase(PDO $db, int $user, string $key, callable $pay): string
 	$payment = $find->fetchColumn();
 	if ($payment === false) {
 		$payment = $pay($request); // the provider gets the same key, and takes the money once for each key
-		$insert = $db->prepare('INSERT INTO purchase (request, payment) VALUES (?, ?) ON CONFLICT DO NOTHING');
+		$insert = $db->prepare('INSERT INTO purchase VALUES (?, ?) ON CONFLICT (request) DO NOTHING');
 		$insert->execute([$request, $payment]);
 	}
 	return (string) $payment;

@@ -33,17 +33,18 @@ function import(PDO $db, string $file, array $lines, callable $save): string
 	if ($fence === null) {
 		return 'another worker imports this file';
 	}
-	$db->prepare('INSERT INTO import VALUES (?, ?, 0, 0) ON CONFLICT DO NOTHING')->execute([$file, $digest]);
-	$move = $db->prepare('UPDATE import SET position = position + ?, fence = ? WHERE file = ? AND fence <= ?');
-	$move->execute([0, $fence, $file, $fence]); // from here on the database refuses the workers before us
+	$db->prepare('INSERT INTO import VALUES (?, ?, 0, 0) ON CONFLICT (file) DO NOTHING')->execute([$file, $digest]);
+	// From here on the database refuses the workers before us.
+	$db->prepare('UPDATE import SET fence = ? WHERE file = ? AND fence < ?')->execute([$fence, $file, $fence]);
 	$find = $db->prepare('SELECT position FROM import WHERE file = ? AND digest = ?');
 	$find->execute([$file, $digest]);
 	$position = $find->fetchAll(PDO::FETCH_COLUMN)[0] ?? throw new RuntimeException("another file had the name $file");
 
-	foreach (array_slice($lines, (int) $position) as $line) {
+	$move = $db->prepare('UPDATE import SET position = ? WHERE file = ? AND fence = ?');
+	foreach (array_slice($lines, (int) $position, preserve_keys: true) as $index => $line) {
 		$db->beginTransaction();
 		try {
-			$move->execute([1, $fence, $file, $fence]);
+			$move->execute([$index + 1, $file, $fence]);
 			if ($move->rowCount() !== 1) {
 				return 'another worker has taken over';
 			}

@@ -24,7 +24,7 @@ function make_report(PDO $db, string $night, callable $build): string
 		return 'done already';
 	}
 	$text = $build($night); // the work
-	$insert = $db->prepare('INSERT INTO report (night, text) VALUES (?, ?) ON CONFLICT DO NOTHING');
+	$insert = $db->prepare('INSERT INTO report (night, text) VALUES (?, ?) ON CONFLICT (night) DO NOTHING');
 	$insert->execute([$night, $text]);
 	return $insert->rowCount() === 1 ? 'done' : 'another machine was faster';
 }

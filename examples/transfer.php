@@ -7,6 +7,8 @@
  *     CREATE TABLE accounts (id VARCHAR(16) PRIMARY KEY, cents BIGINT, fence BIGINT NOT NULL DEFAULT 0);
  *     CREATE TABLE entries (transfer VARCHAR(36), account VARCHAR(16), fence BIGINT, was BIGINT, cents BIGINT,
  *         PRIMARY KEY (transfer, account));
+ *
+ * On MySQL and MariaDB write VARBINARY for VARCHAR, or two ids that differ only by case count as one.
  */
 declare(strict_types=1);
 
@@ -67,6 +69,9 @@ function transfer(
 		if ($db->inTransaction()) {
 			$db->rollBack();
 		}
+	}
+	if (!isset($was[$from], $was[$to])) {
+		throw new ValueError("the database spells the account $from or $to in another way");
 	}
 	if ($isDone) {
 		return 'done before';

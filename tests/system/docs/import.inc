@@ -30,3 +30,8 @@ same('abcde', $saved(), 'each line is there once');
 $overtaken = $at_c(fn (PDO $db) => $db->exec("UPDATE import SET fence = fence + 1000000 WHERE file = 'late'"));
 same('another worker has taken over', import($db, 'late', $lines, $overtaken), 'another worker has a larger fence');
 same('abc', $saved(), 'the late one writes no more');
+
+// As on PostgreSQL, where a step that catches a failed statement commits nothing.
+import($db, 'skips', $lines, $at_c(fn (PDO $db) => $db->exec('ROLLBACK; BEGIN')));
+import($db, 'skips', $lines, $save);
+same('abde', $saved(), 'a skipped line repeats no other');

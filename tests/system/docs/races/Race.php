@@ -108,7 +108,7 @@ final class Race
 		$code = $this->example->code;
 		if ($this->driver === 'mysql') {
 			// As docs/recipes.md says.
-			$code = preg_replace('/INSERT (.*) ON CONFLICT DO NOTHING/', 'INSERT IGNORE $1', $code);
+			$code = preg_replace('/ON CONFLICT \((\w+)\) DO NOTHING/', 'ON DUPLICATE KEY UPDATE $1 = $1', $code);
 		}
 		return new Worker($code, $this->dsn, $waitsForRows);
 	}
