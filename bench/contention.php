@@ -69,11 +69,11 @@ function rows(string $title, array $figures): string
  * @param array<string, array<string, int|float>> $figures
  * @return list<string>
  */
-function misses(array $figures): array
+function misses(array $figures, float $maxRatio): array
 {
 	return array_keys(array_filter([
 		'a job has used a second try' => $figures['retried']['wake'] > 0,
-		'the jobs take too long' => $figures['seconds']['wake'] > 1.15 * $figures['seconds']['wait'],
+		'the jobs take too long' => $figures['seconds']['wake'] > $maxRatio * $figures['seconds']['wait'],
 		'an unrelated job waits too long' =>
 			isset($figures['unrelated']) && $figures['unrelated']['wake'] > $figures['unrelated']['return'] + 1,
 	]));
@@ -100,7 +100,7 @@ foreach (explode(',', $queues) as $queue) {
 		$rows = rows($title, $figures);
 		echo $rows;
 		$table .= $rows;
-		foreach (misses($figures) as $miss) {
+		foreach (misses($figures, $scenario === 'withdrawals' ? 1.1 : 1.15) as $miss) {
 			$missed .= "Missed by $title: $miss\n";
 		}
 	}
