@@ -29,7 +29,7 @@ final class OverrideCheck implements Check
 			yield Finding::hint(
 				'ini-differs',
 				null,
-				"the tool uses $tool, but `new RedisLock()` uses $php: the extension reads no environment variable",
+				"the tool uses $tool, but `new RedisLock()` uses $php: the extension ignores options and variables",
 				'set redislock.servers and redislock.prefix in php.ini, unless your code passes them to its Client. '
 					. 'Otherwise `redislock run` and PHP may not exclude each other',
 			);
