@@ -35,14 +35,28 @@ is_restyled() {
 # PHPUnit's test classes, and the programs that lie directly in the folder of sessions.
 only_tests() { grep -E 'Test\.php$|/session/tests/[^/]*\.php$' || true; }
 
-# users_of FILE FOLDER: the tests that are this file or name its class, also through other files. A file that is no class, or
-# that no test names, may be loaded by the framework, so then it is all of them.
+is_class() { [[ ${1##*/} == [[:upper:]]* ]]; }
+
+# is_required FILE FOLDER: whether a test loads this script itself.
+is_required() { grep -rqE --include='*Test.php' "require_once __DIR__ \. '.*/${1##*/}';" "$2"; }
+
+# names_of FOLDER: reads files, and prints the word by which other files use each.
+names_of() {
+	local file
+	while read -r file; do
+		if is_class "$file" || ! is_required "$file" "$1"; then file=${file%.php}; fi
+		echo "${file##*/}"
+	done
+}
+
+# users_of FILE FOLDER: the tests that are this file, require it or name its class, also through other files. Any other
+# file may be loaded by the framework, so then it is all of them.
 users_of() {
 	local found=$1 before='' names
-	if [[ $(basename "$1") == [[:upper:]]* ]]; then
+	if is_class "$1" || is_required "$1" "$2"; then
 		while [ "$found" != "$before" ]; do
 			before=$found
-			names=$(xargs -d '\n' basename -a -s .php <<<"$found")
+			names=$(names_of "$2" <<<"$found")
 			found=$({ echo "$found"; grep -rlwF "$names" "$2"; } | sort -u)
 		done
 	fi
