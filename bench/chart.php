@@ -17,7 +17,7 @@ function chart(string $title, array $groups): string
 			$y += 26;
 			$body .= $text(245, $y, $who, ' text-anchor="end"')
 				. "<rect x=\"255\" y=\"" . ($y - 15) . "\" width=\"$width\" height=\"20\" rx=\"2\" fill=\"$color\"/>\n"
-				. $text(262 + $width, $y, sprintf('%.1f ms', $ms));
+				. $text(262 + $width, $y, sprintf('%.2f ms', $ms));
 		}
 	}
 	$height = $y + 24;

@@ -104,12 +104,12 @@ function measure_waiting_names(RedisServer $server, RespConnection $redis): void
 	table($rows);
 
 	$near = new RedisLock\Client($server->dsn(), 'bench:', connectTimeout: 1.0, timeout: 1.0);
-	$rows = [['waiting names, Redis hangs', 'longest call, as a share of its wait plus two timeouts']];
+	$rows = [['waiting names, Redis hangs', 'longest call, with a wait of 4 s and a timeout of 1 s']];
 	foreach ([600, 6000] as $names) {
 		$hold($names);
 		$longest = wait_for_names($near, $names, 4.0, static fn () => $server->signal('STOP'));
 		$server->signal('CONT');
-		$rows[] = [number_format($names), sprintf('%.2f', $longest / (4.0 + 2 * 1.0))];
+		$rows[] = [number_format($names), sprintf('%.1f s', $longest)];
 	}
 	table($rows);
 }

@@ -196,18 +196,20 @@ function measure_network(): void
 			$seconds[$kind] = array_map(static fn (float $all, float $lock) => $all - $lock, $tls[$kind], $tls['open']);
 		}
 		$row = 1;
+		// The chart and README follow the table: a row's own median can differ from what its ratio says.
+		$shown = [];
 		foreach ($lines as $line => $who) {
 			$first = array_key_first($who);
 			foreach ($who as $library => $name) {
 				$rows[$row] ??= [$library === $first ? $line : '', $name];
-				$rows[$row++][] = $library === $first
-					? us(percentile($seconds[$library]))
-					: ratio($seconds[$library], $seconds[$first]);
+				$ratio = ratio($seconds[$library], $seconds[$first]);
+				$shown[$library] = percentile($seconds[$first]) * (float) $ratio;
+				$rows[$row++][] = $library === $first ? us($shown[$library]) : $ratio;
 			}
 		}
 		if ($ms === 1 && OPTIONS['write']) {
-			Headlines::$seconds['lock'] = array_map(percentile(...), $seconds);
-			$milliseconds = static fn (string $library) => percentile($seconds[$library]) * 1e3;
+			Headlines::$seconds['lock'] = $shown;
+			$milliseconds = static fn (string $library) => $shown[$library] * 1e3;
 			$bars = array_map(static fn (array $who) => array_combine($who, array_map($milliseconds, array_keys($who))), SAME_LINES);
 			file_put_contents(CHART, chart('How long one lock takes if Redis is 1 ms away', $bars));
 		}
@@ -222,10 +224,10 @@ function measure_cycle(): void
 	$libraries = [...$builds, 'redislock, not counting', 'redislock, with holder details', ...(OPTIONS['peers'] ? ['phpredis by hand, with a fence'] : [])];
 	$tcp = race(workers($libraries, [$server->tcpDsn()]), 1000, [$server]);
 	$unix = race(workers($libraries, [$server->dsn()]), 1000, [$server]);
-	$rows = [['acquire and release', 'TCP, redislock ÷ row', 'socket, redislock ÷ row', 'client instructions']];
+	$rows = [['acquire and release', 'time over TCP', 'time over a Unix socket', 'client instructions']];
 	foreach ($libraries as $library) {
 		$name = strtr($library, ['the other build' => (string) getenv('BENCH_AGAINST'), 'not counting' => 'metrics off']);
-		$rows[] = [$name, ratio($tcp['redislock'], $tcp[$library]), ratio($unix['redislock'], $unix[$library]),
+		$rows[] = [$name, ratio($tcp[$library], $tcp['redislock']), ratio($unix[$library], $unix['redislock']),
 			number_format(instructions($library, $server->dsn()))];
 	}
 	table($rows);

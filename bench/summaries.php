@@ -34,11 +34,11 @@ function renewal_summary(string $printed): string
 function fibers_summary(string $printed): string
 {
 	[, $few, $many, , , [$names, $ticks], , $fewHung, $manyHung] = printed_rows($printed);
-	$longest = max($fewHung[1], $manyHung[1]);
+	$longest = max((float) $fewHung[1], (float) $manyHung[1]);
 	return "\n$few[0] make $few[1] hand-overs a second, and $many[0] make $many[1]."
 		. " With `SET NX` every 10 ms, they make $few[2] and $many[2].\n"
 		. "\nWhile fibers wait for $names names, with Redis 2 ms away, a 10 ms timer keeps $ticks of its ticks.\n"
-		. "If Redis hangs, the longest call takes $longest of its wait plus two timeouts.\n";
+		. "If Redis hangs, calls with a wait of 4 s and a timeout of 1 s end within $longest s.\n";
 }
 
 function sets_summary(string $printed): string
