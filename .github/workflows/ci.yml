@@ -28,7 +28,7 @@ jobs:
         with:
           fetch-depth: 0    # the compatibility tests build earlier releases
       - name: Trust the checkout
-        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+        run: git config --system --add safe.directory '*'    # --global would not reach a test with its own HOME
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -55,7 +55,7 @@ jobs:
         with:
           fetch-depth: 0
       - name: Trust the checkout
-        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+        run: git config --system --add safe.directory '*'    # --global would not reach a test with its own HOME
       - name: Test
         run: scripts/test --quick
 
