@@ -20,7 +20,7 @@ prepare_simulation() {
 	fi
 	run_child "$root/integrations/symfony/install" "$2" >/dev/null
 	export TEST_WORK=$work TEST_LARAVEL_VENDOR=$laravel/vendor TEST_SYMFONY_VENDOR=$build_root/symfony/$2/vendor
-	mkdir "$work/opcache"
+	mkdir -p "$work/opcache"
 	# With arguments in it, a stack trace could keep a connection open until the next garbage collection.
 	# shellcheck disable=SC2034 # the caller runs it
 	simulate=("$(php_binary)" -d zend.exception_ignore_args=1 -d display_errors=stderr -d memory_limit=1G
