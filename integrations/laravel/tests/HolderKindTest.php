@@ -92,15 +92,17 @@ final class HolderKindTest extends ContendedQueueTestCase
 
 	/** TEST_PARKED_JOBS sets their number. */
 	#[DataProvider('queues')]
-	public function testAnUnrelatedJobRunsAfterOneDeliveryOfEachJobBehindALongHolder($queue): void
+	public function testAnUnrelatedJobRunsAfterAboutOneDeliveryOfEachJobBehindALongHolder($queue): void
 	{
 		$this->useQueue($queue);
-		$count = (int) getenv('TEST_PARKED_JOBS') ?: 30;
+		$count = (int) getenv('TEST_PARKED_JOBS') ?: 150;
 		Cache::lock('a', 3600)->get();
 		Queue::bulk(array_map(fn ($id) => (new PlainJob("$id"))->through([Fenced::writes('a')]), range(1, $count)));
 		dispatch(new PlainJob('unrelated'));
-		Queue::after(fn () => $this->travel(100)->milliseconds());
-		$this->runJobs($count + 1);
+		$this->travelTo(now()->startOfSecond());
+		Queue::after(fn () => $this->travel(20)->milliseconds());
+		// Rows keep their place, so each second one of them returns first.
+		$this->runJobs($queue === 'database' ? (int) ($count * 1.1) : $count + 1);
 		$this->assertSame([['unrelated'], $count], [$this->jobsThatSaid(), $this->jobsInQueue()]);
 	}
 

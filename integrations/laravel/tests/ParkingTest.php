@@ -332,7 +332,7 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->assertSame(1, $this->waitsOf(fn () => $this->park(self::job('3'))));
 	}
 
-	public function testWakingOnEachDatabase(): void
+	public function testAParkedJobKeepsItsRowOnEachDatabase(): void
 	{
 		$this->useQueue('database');
 		foreach (['mysql', 'pgsql', 'sqlite'] as $connection) {
@@ -351,19 +351,71 @@ final class ParkingTest extends ContendedQueueTestCase
 				}
 			});
 			array_map(fn ($id) => $this->park(self::job($id)), ['1', '2']);
+			$this->assertSame([1, 2], DB::connection($connection)->table($this->id)->orderBy('id')->pluck('id')->all());
 			dispatch(self::job('holder'));
 			dispatch(new PlainJob('backlog'));
 			$this->runJobs(4);
 			$this->assertSame(['holder', '1', '2', 'backlog'], $this->jobsThatSaid());
 
-			// This job is parked behind a backlog, which is still there when the holder ends.
+			// Behind a lasting backlog, a lock would run only one job for each pass through the queue.
 			dispatch(new ScriptedJob(fn () => $this->runJobs(), [Fenced::writes('a')->releaseAfter(600, 600)]));
 			dispatch(self::job('3'));
 			array_map(fn () => dispatch(new PlainJob('backlog')), range(1, 21));
 			$this->runJobs(23);
-			$this->assertSame([...array_fill(0, 21, 'backlog'), '3'], $this->jobsThatSaid());
+			$this->assertSame(['3', ...array_fill(0, 21, 'backlog')], $this->jobsThatSaid());
+
+			// The first job returns in vain and postpones the others, which are still woken in order.
+			$lock = $this->holdBeyondTheDelayOf($ids = str_split('abcdefgh'));
+			dispatch(new PlainJob('backlog'));
+			$this->runJobs(2);
+			$this->assertSame(['backlog'], $this->jobsThatSaid());
+			$lock->release();
+			dispatch(self::job('holder'));
+			$this->runJobs(9);
+			$this->assertSame(['holder', ...$ids], $this->jobsThatSaid());
 			Schema::connection($connection)->drop($this->id);
 		}
+	}
+
+	#[TestWith(['retryUntil()'])]
+	#[TestWith(['requeueFor()'])]
+	#[TestWith(['a shorter delay'])]
+	#[TestWith(['another lock'])]
+	#[TestWith(['a backoff'])]
+	public function testOthersDoNotPostponeAJobWith($case): void
+	{
+		$this->useQueue('database');
+		$this->holdBeyondTheDelayOf(str_split('abcdefgh'));
+		$this->travelBack();
+		$this->hold('b');
+		$job = self::job('other', lock: $case === 'another lock' ? 'b' : 'a');
+		match ($case) {
+			'retryUntil()' => Queue::createPayloadUsing(fn () => ['retryUntil' => time() + 9000]),
+			'requeueFor()' => $job->middleware[0]->requeueFor(9000),
+			'a shorter delay' => $job->middleware[0]->releaseAfter(300, 300),
+			default => null,
+		};
+		dispatch($job);
+		$this->runJobs();
+		if ($case === 'a backoff') {
+			DB::table('jobs')->where('id', 9)->increment('attempts');
+		}
+		$this->travel(601)->seconds();
+		$this->runJobs();
+		$this->assertSame([9], DB::table('jobs')->where('available_at', '<=', now()->timestamp)->pluck('id')->all());
+	}
+
+	public function testPostponedJobsReturnByThemselvesOneAfterAnother(): void
+	{
+		$this->useQueue('database');
+		$this->freezeTime();
+		$this->hold();
+		Queue::bulk(array_map(fn ($id) => (new PlainJob("$id"))->through([Fenced::writes('a')]), range(1, 8)));
+		$this->runJobs(8);
+		$this->travel(1)->seconds();
+		$this->runJobs();
+		$times = DB::table('jobs')->orderBy('id')->pluck('available_at');
+		$this->assertSame([$times[0], ...range($times[0], $times[0] + 6)], $times->all());
 	}
 
 	public function testTheDelayDoublesAlthoughNoTryIsUsed(): void
@@ -379,12 +431,18 @@ final class ParkingTest extends ContendedQueueTestCase
 		}
 	}
 
-	public function testAJobWithADeadlineStaysAheadOfABacklog(): void
+	#[TestWith(['retryUntil()'])]
+	#[TestWith(['requeueFor()'])]
+	public function testAJobWithADeadlineStaysAheadOfABacklog($case): void
 	{
 		$this->useQueue('database');
-		Queue::createPayloadUsing(fn () => ['retryUntil' => time() + 1000]);
+		$job = self::job('parked');
+		match ($case) {
+			'retryUntil()' => Queue::createPayloadUsing(fn () => ['retryUntil' => time() + 1000]),
+			'requeueFor()' => $job->middleware[0]->requeueFor(1000),
+		};
 		dispatch(new ScriptedJob(fn () => $this->runJobs(), [Fenced::writes('a')->releaseAfter(600, 600)]));
-		dispatch(self::job('parked'));
+		dispatch($job);
 		dispatch(new PlainJob('backlog'));
 		$this->runJobs(3);
 		$this->assertSame([1, ['parked', 'backlog']], [$this->refusals(), $this->jobsThatSaid()]);
@@ -394,7 +452,6 @@ final class ParkingTest extends ContendedQueueTestCase
 	public function testALateWorkerLeavesAnothersReservationOfAKeptRowAlone(): void
 	{
 		$this->useQueue('database');
-		Queue::createPayloadUsing(fn () => ['retryUntil' => time() + 1000]);
 		Queue::before(fn () => DB::table('jobs')->increment('reserved_at', 90));
 		$this->park(self::job('1'));
 		$this->assertNotNull(DB::table('jobs')->sole()->reserved_at);
@@ -501,6 +558,15 @@ final class ParkingTest extends ContendedQueueTestCase
 	{
 		$label = 'Holder [wakes ' . hash('xxh32', "$this->queue " . ($queue ?? $this->id)) . ']';
 		$this->assertNotNull(($lock = Cache::client()->lock($name, $seconds, false, label: $label))->acquire());
+		return $lock;
+	}
+
+	private function holdBeyondTheDelayOf(array $ids): RedisLock
+	{
+		$lock = $this->hold();
+		array_map(fn ($id) => dispatch(self::job($id)), $ids);
+		$this->runJobs(count($ids));
+		$this->travel(600)->seconds();
 		return $lock;
 	}
 

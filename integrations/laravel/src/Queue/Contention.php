@@ -101,8 +101,14 @@ final class Contention
 		return $this->since + $this->seconds;
 	}
 
+	/** Whether the job has retryUntil(), or less time than the default. */
+	public function hasDeadline(): bool
+	{
+		return $this->job->retryUntil() || $this->seconds < self::DEFAULT_SECONDS;
+	}
+
 	/**
-	 * @param array<string, string> $fields to add to the payload
+	 * @param array<string, string|list<string>> $fields to add to the payload
 	 * @return int $delay, shortened so that the job returns when its time ends
 	 */
 	public function refund(int $delay, array $fields = []): int

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Queue;
 
 use Illuminate\Database\Query\Builder;
+use Illuminate\Database\Query\Expression;
 use Illuminate\Queue\DatabaseQueue;
 use Illuminate\Queue\Jobs\DatabaseJob;
 use Illuminate\Queue\Jobs\Job;
@@ -14,8 +15,8 @@ use RedisLock\Laravel\Unique\QueuedJobs;
 use ReflectionProperty;
 
 /**
- * The jobs that are parked for one lock in the queue of a given job. Each is an ordinary delayed job, and waking it
- * only ends its delay. So no failure here can lose or double a job.
+ * The jobs that are parked for one lock in the queue of a given job. Each is an ordinary delayed job, and only its
+ * delay is ever changed. So no failure here can lose or double a job.
  *
  * @internal
  */
@@ -23,11 +24,11 @@ final class ParkedJobs
 {
 	private const FIELD = Contention::PARKED;
 
-	/** How many rows a wake-up tries. */
-	private const CANDIDATES = 20;
+	/** Fewer due rows hold up no queue, so they get their own deliveries. */
+	private const MIN_POSTPONED = 5;
 
-	/** How many of the table's newest rows it searches if the queue has a backlog. */
-	private const NEWEST = 200;
+	/** How many due rows are searched, because the backlog can have any length. */
+	private const MAX_POSTPONED = 1000;
 
 	/** A job that is parked again replaces its earlier entry. */
 	private const ADD = <<<'LUA'
@@ -60,34 +61,65 @@ final class ParkedJobs
 	) {
 	}
 
-	/** @return array<string, string> what add() needs in the job's payload */
-	public function fields(): array
+	/** @return array<string, string|list<string>> what add() needs in the job's payload */
+	public function fields(bool $mayBePostponed): array
 	{
-		// In Redis, the job's place in line. In a database, what changes if the job backs off later: its id or tries.
-		return [self::FIELD => match (true) {
-			$this->job instanceof RedisJob => $this->job->payload()[self::FIELD] ?? sprintf('%.6F', microtime(true)),
-			$this->hasDeadline() => "$this->tag:{$this->job->getJobId()}",
-			default => "$this->tag-" . ($this->job->attempts() - 1),
-		}];
+		if ($this->job instanceof RedisJob) {
+			// The job's place in line.
+			return [self::FIELD => $this->job->payload()[self::FIELD] ?? sprintf('%.6F', microtime(true))];
+		}
+		// A job that backs off later has another id and more attempts, so neither text matches its row then.
+		$row = "$this->tag:{$this->job->getJobId()}";
+		return [self::FIELD => $mayBePostponed ? [$row, $this->group($this->job->attempts() - 1)] : $row];
 	}
 
 	/** Releases the job for $delay seconds. */
 	public function add(int $delay): void
 	{
-		if ($this->job instanceof DatabaseJob && $this->hasDeadline()) {
-			$this->releaseInPlace($this->job, $delay);
-			return;
-		}
-		$this->job->release($delay);
 		if ($this->job instanceof RedisJob) {
+			$this->job->release($delay);
 			$payload = $this->job->getReservedJob();
 			$place = (string) (float) (json_decode($payload, true)[self::FIELD] ?? 0);
 			$this->evaluate($this->job, self::ADD, $this->job->getRawBody(), $place, $payload, $this->longestDelay + 1);
+			return;
 		}
+		// Laravel's release() would insert a new row, behind all others. This one keeps its place.
+		$row = $this->job->getJobRecord();
+		// @phpstan-ignore property.notFound (the record has the row's columns)
+		$this->rows()->where('id', $this->job->getJobId())->where('reserved_at', $row->reserved_at)->update([
+			'payload' => $this->job->getRawBody(),
+			'attempts' => $this->job->attempts(),
+			'reserved_at' => null,
+			'available_at' => Carbon::now()->getTimestamp() + $delay,
+		]);
+		(new ReflectionProperty(Job::class, 'released'))->setValue($this->job, true);
 	}
 
 	/**
-	 * Ends the delay of the job that was parked first. In Redis, it goes to the front of the queue.
+	 * Call it after add(). In a database, parked rows go before all later jobs each time that their delay ends, so
+	 * hundreds of them would block the queue. They would be refused as this job was, so they are delayed with it.
+	 */
+	public function postponeOthers(int $delay): void
+	{
+		if (!$this->job instanceof DatabaseJob) {
+			return;
+		}
+		[$now, $attempts] = [Carbon::now()->getTimestamp(), $this->job->attempts()];
+		$isDue = static fn (Builder $rows) => $rows->whereNull('reserved_at')->where('available_at', '<=', $now);
+		$due = $this->rows()->where($isDue)->orderBy('id')->limit(self::MAX_POSTPONED)->pluck('id');
+		$ids = $this->table()->whereIntegerInRaw('id', $due)->where('attempts', $attempts)
+			->where('payload', 'like', "%\"{$this->group($attempts)}\"%")->pluck('id');
+		if (count($ids) < self::MIN_POSTPONED) {
+			return;
+		}
+		// Spread out, so that one returns soon if a holder wakes nobody.
+		$time = sprintf('%d + (id - %d) %% %d', $now + $delay, $ids->min(), max($this->longestDelay - $delay, 0) + 1);
+		// By primary key alone: through the index of the queue, MySQL could deadlock with a worker's DELETE.
+		$this->table()->whereIntegerInRaw('id', $ids)->where($isDue)->update(['available_at' => new Expression($time)]);
+	}
+
+	/**
+	 * Moves the job that was parked first to the front of the queue.
 	 *
 	 * @param callable(): bool $isWanted asked only if a job may be parked
 	 */
@@ -100,52 +132,24 @@ final class ParkedJobs
 			return;
 		}
 		$now = Carbon::now()->getTimestamp();
-		$delayed = $this->candidates($now);
-		foreach ($delayed !== [] && $isWanted() ? $delayed : [] as $id => $tries) {
-			$row = $this->rows()->where('id', $id)->where(fn (Builder $row) => $row
-				->where('payload', 'like', "%\"$this->tag-$tries\"%")
-				->orWhere('payload', 'like', "%\"$this->tag:$id\"%"));
+		// Parked rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
+		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
+			->where(fn (Builder $rows) => $rows->where('available_at', '<=', $now)
+				->orWhere('payload', 'like', "%\"$this->tag:%"))
+			->orderBy('id')->limit(20)->pluck('available_at', 'id');
+		$delayed = $rows->filter(static fn (int|string $at): bool => $at > $now)->keys();
+		foreach ($delayed->isNotEmpty() && $isWanted() ? $delayed : [] as $id) {
+			$row = $this->rows()->where('id', $id)->where('payload', 'like', "%\"$this->tag:$id\"%");
 			if ($row->where('available_at', '>', $now)->update(['available_at' => $now]) > 0) {
 				return;
 			}
 		}
 	}
 
-	private function hasDeadline(): bool
+	/** Names the jobs that may be postponed together. */
+	private function group(int $attempts): string
 	{
-		return (bool) $this->job->retryUntil();
-	}
-
-	/** Laravel's release() inserts a new row behind the backlog, where a job can miss its deadline. */
-	private function releaseInPlace(DatabaseJob $job, int $delay): void
-	{
-		// @phpstan-ignore property.notFound (the record has the row's columns)
-		$this->rows()->where('id', $job->getJobId())->where('reserved_at', $job->getJobRecord()->reserved_at)->update([
-			'payload' => $job->getRawBody(),
-			'attempts' => $job->attempts(),
-			'reserved_at' => null,
-			'available_at' => Carbon::now()->getTimestamp() + $delay,
-		]);
-		(new ReflectionProperty(Job::class, 'released'))->setValue($job, true);
-	}
-
-	/** @return array<int|string> by id, the used tries of some delayed rows that name the lock */
-	private function candidates(int $now): array
-	{
-		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
-			->orderBy('id')->limit(self::CANDIDATES);
-		$namesLock = fn (Builder $rows) => $rows->where('payload', 'like', "%\"$this->tag%");
-		// Counting ready rows too ends the search at a backlog, however long it is.
-		$first = $rows->clone()
-			->where(fn (Builder $rows) => $rows->where('available_at', '<=', $now)->orWhere($namesLock))
-			->get(['id', 'available_at', 'attempts']);
-		$delayed = $first->where('available_at', '>', $now);
-		if ($delayed->isEmpty() && count($first) === self::CANDIDATES) {
-			// A parked job goes to the end of the queue, and the backlog may be done long before its delay.
-			$start = $rows->newQuery()->from($rows->from)->useWritePdo()->max('id') - self::NEWEST;
-			$delayed = $rows->where('id', '>', $start)->where('available_at', '>', $now)->where($namesLock);
-		}
-		return $delayed->pluck('attempts', 'id')->all();
+		return "$this->tag-$this->longestDelay-$attempts";
 	}
 
 	/** The keys begin with that of the queue, so they share its slot in a cluster. */
@@ -159,8 +163,13 @@ final class ParkedJobs
 
 	private function rows(): Builder
 	{
+		return $this->table()->where('queue', $this->job->getQueue());
+	}
+
+	private function table(): Builder
+	{
 		$queue = (new ReflectionProperty(DatabaseJob::class, 'database'))->getValue($this->job);
 		$table = (new ReflectionProperty(DatabaseQueue::class, 'table'))->getValue($queue);
-		return $queue->getDatabase()->table($table)->useWritePdo()->where('queue', $this->job->getQueue());
+		return $queue->getDatabase()->table($table)->useWritePdo();
 	}
 }

@@ -86,8 +86,13 @@ final class Parking
 
 	public function park(int $delay): void
 	{
-		$delay = $this->contention->refund($delay, $this->jobs->fields());
+		// A job with a deadline needs each of its own deliveries.
+		$mayBePostponed = !$this->contention->hasDeadline() && !$this->contention->hadLock;
+		$delay = $this->contention->refund($delay, $this->jobs->fields($mayBePostponed));
 		$this->jobs->add($delay);
+		if ($mayBePostponed && $this->contention->refunds > 0) {
+			AfterJob::add($this->contention->job, fn () => $this->jobs->postponeOthers($delay));
+		}
 		// The holder may have ended before it could see this job.
 		$this->wakeAfterJob();
 	}
