@@ -42,6 +42,10 @@ require_once __DIR__ . '/../../pdo/tests/Reliances/Wildcards.php';
  *   The bridge's class names, and AmazonSqsTransport::$handleRetries.
  *   On a change: Nothing: the tests use a stand-in. Compare it with each new bridge.
  *
+ * LockMiddleware, Messenger/Requeueing/Requeue
+ *   The stamps with which send_message forwards a received message; TrustStamp.
+ *   On a change: Nothing: Symfony82Test uses stand-ins. Compare them with each new Messenger.
+ *
  * HandlersPass
  *   The first argument of BUS.messenger.handlers_locator, of its descriptors and of their method wrappers.
  *   On a change: MisplacedLockTest, RedundantLockTest.

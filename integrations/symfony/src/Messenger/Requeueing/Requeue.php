@@ -17,6 +17,7 @@ use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
 use Symfony\Component\Messenger\Stamp\SentToFailureTransportStamp;
 use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
+use Symfony\Component\Messenger\Stamp\TrustStamp;
 use Symfony\Component\Messenger\Transport\Receiver\QueueReceiverInterface;
 
 /**
@@ -62,6 +63,10 @@ final class Requeue
 		$replaced = [ReceivedStamp::class, ConsumedByWorkerStamp::class, AckStamp::class, DelayStamp::class];
 		foreach ([...$replaced, ContentionStamp::class] as $class) {
 			$again = $again->withoutAll($class);
+		}
+		// Messenger 8.2 trusts and signs a message that has neither this stamp nor a ReceivedStamp.
+		if (class_exists(TrustStamp::class) && !isset($again->all()[TrustStamp::class])) {
+			$again = $again->with(TrustStamp::untrusted());
 		}
 		// Each delivery adds an id, and a broker limits the size of a message.
 		$id = array_slice($again->all(TransportMessageIdStamp::class), -1);
