@@ -109,12 +109,21 @@ function despite_timeouts(callable $call): mixed
 	}
 }
 
+/** A letter as ps prints it, such as T (stopped) or Z (ended), or '' if the process is gone. macOS has no /proc. */
+function process_state(int $pid): string
+{
+	$state = @is_dir('/proc/self')
+		? strrchr((string) @file_get_contents("/proc/$pid/stat"), ')')
+		: shell_exec("ps -o stat= -p $pid");
+	return substr(ltrim((string) $state, ') '), 0, 1);
+}
+
 /** Sends a signal by name, as STOP, CONT or KILL. After STOP the process is stopped when this returns. */
 function send_signal(int $pid, string $name): void
 {
 	exec('kill -' . escapeshellarg($name) . " $pid", $output, $status);
 	$status === 0 || throw new RuntimeException("cannot send SIG$name to process $pid");
-	$stopped = fn () => str_contains((string) @file_get_contents("/proc/$pid/stat"), ') T ');
+	$stopped = fn () => process_state($pid) === 'T';
 	$name === 'STOP' && wait_until($stopped, "process $pid is stopped");
 }
 

@@ -134,7 +134,7 @@ final class RedisServer
 				$line = (string) fgets($connection);
 				return $line !== '' && ($loading || !str_starts_with($line, '-LOADING'));
 			}
-			if (!is_dir("/proc/$this->pid") || str_contains((string) @file_get_contents("/proc/$this->pid/stat"), ') Z ')) {
+			if (in_array(process_state($this->pid), ['', 'Z'], true)) {
 				throw new RuntimeException('redis-server did not start: ' . @file_get_contents($log));
 			}
 			return false;
@@ -178,7 +178,7 @@ final class RedisServer
 	/** Can it answer? Not when it was killed or stopped. */
 	public function isAwake(): bool
 	{
-		return file_exists($this->socket) && !str_contains((string) @file_get_contents("/proc/$this->pid/stat"), ') T ');
+		return file_exists($this->socket) && process_state($this->pid) !== 'T';
 	}
 
 	/** Starts it again if it was killed, and lets it go on if it was stopped. */
