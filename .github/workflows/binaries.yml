@@ -41,6 +41,7 @@ jobs:
               docker run --rm --network host --env TAKE_A_LOCK --volume "$PWD:/redislock" --workdir /redislock "$image" sh -ec '
                 if command -v apk; then
                   apk add --no-cache bash coreutils hiredis-dev openssl-dev zip $PHPIZE_DEPS
+                  [ -f /usr/lib/libhiredis.a ] || apk add --no-cache hiredis-static
                 else
                   apt-get update
                   apt-get install -y --no-install-recommends unzip
@@ -89,8 +90,8 @@ jobs:
           phpts: ${{ matrix.threads }}
       - name: Build
         run: |
-          PKG_CONFIG_PATH="$(brew --prefix openssl@3)/lib/pkgconfig:$(brew --prefix hiredis)/lib/pkgconfig" scripts/release >file
           redis-server --daemonize yes
+          PKG_CONFIG_PATH="$(brew --prefix openssl@3)/lib/pkgconfig:$(brew --prefix hiredis)/lib/pkgconfig" scripts/release >file
           unzip -q "$(cat file)" -d built
           php -n -d extension="$PWD/built/redislock.so" -r "$TAKE_A_LOCK"
       - uses: actions/upload-artifact@v7

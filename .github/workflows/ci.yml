@@ -15,11 +15,11 @@ concurrency:
 jobs:
   everything:
     name: Everything (Debian 12)
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     # Network namespaces, iptables and a root of Debian 13 are made by the tests.
     container:
       image: debian:12
-      options: --privileged
+      options: --privileged --init
     timeout-minutes: 90
     steps:
       - name: Install git
@@ -38,7 +38,7 @@ jobs:
 
   linux:
     name: Linux (${{ matrix.image }})
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     strategy:
       fail-fast: false
       matrix:
@@ -46,7 +46,7 @@ jobs:
         image: ['debian:12', 'ubuntu:24.04', 'debian:13']
     container:
       image: ${{ matrix.image }}
-      options: --privileged
+      options: --privileged --init
     timeout-minutes: 45
     steps:
       - name: Install git
@@ -61,7 +61,7 @@ jobs:
 
   docker:
     name: Docker's official images
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
@@ -103,7 +103,8 @@ jobs:
     name: Files of a release
     uses: ./.github/workflows/binaries.yml
     with:
-      php: '["8.4"]'
+      # PHP 8.6 names its images differently. A missing one should show before a tag.
+      php: '["8.4", "8.6"]'
 
   windows:
     name: Windows
