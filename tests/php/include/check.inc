@@ -109,13 +109,13 @@ function despite_timeouts(callable $call): mixed
 	}
 }
 
-/** A letter as ps prints it, such as T (stopped) or Z (ended), or '' if the process is gone. macOS has no /proc. */
+/** A letter as ps prints it, such as T for stopped, or '' if the process has ended. macOS has no /proc. */
 function process_state(int $pid): string
 {
 	$state = @is_dir('/proc/self')
 		? strrchr((string) @file_get_contents("/proc/$pid/stat"), ')')
 		: shell_exec("ps -o stat= -p $pid");
-	return substr(ltrim((string) $state, ') '), 0, 1);
+	return trim(substr(ltrim((string) $state, ') '), 0, 1), 'ZX');
 }
 
 /** Sends a signal by name, as STOP, CONT or KILL. After STOP the process is stopped when this returns. */

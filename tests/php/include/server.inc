@@ -134,7 +134,7 @@ final class RedisServer
 				$line = (string) fgets($connection);
 				return $line !== '' && ($loading || !str_starts_with($line, '-LOADING'));
 			}
-			if (in_array(process_state($this->pid), ['', 'Z'], true)) {
+			if (process_state($this->pid) === '') {
 				throw new RuntimeException('redis-server did not start: ' . @file_get_contents($log));
 			}
 			return false;

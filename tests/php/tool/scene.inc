@@ -4,12 +4,6 @@ declare(strict_types=1);
 
 require_once __DIR__ . '/tool.inc';
 
-/** "" for a process that has ended. */
-function process_state(int $pid): string
-{
-	return trim(substr((string) strrchr((string) @file_get_contents("/proc/$pid/stat"), ')'), 2, 1), 'ZX');
-}
-
 /**
  * Before a signal to a shell. One that is on its way into `read` would not run its trap until a line comes, and one
  * that has yet to wait for its command would end without it.
