@@ -412,10 +412,11 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->hold();
 		Queue::bulk(array_map(fn ($id) => (new PlainJob("$id"))->through([Fenced::writes('a')]), range(1, 8)));
 		$this->runJobs(8);
-		$this->travel(1)->seconds();
+		$this->travel(2)->seconds();
 		$this->runJobs();
 		$times = DB::table('jobs')->orderBy('id')->pluck('available_at');
-		$this->assertSame([$times[0], ...range($times[0], $times[0] + 6)], $times->all());
+		// After a short hold, none is away for long: a request can take the lock, and wakes nobody.
+		$this->assertSame([0, 0, 1, 2, 0, 1, 2, 0], $times->map(fn ($time) => $time - $times[0])->all());
 	}
 
 	public function testTheDelayDoublesAlthoughNoTryIsUsed(): void

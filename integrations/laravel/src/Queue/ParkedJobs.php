@@ -98,8 +98,10 @@ final class ParkedJobs
 	/**
 	 * Call it after add(). In a database, parked rows go before all later jobs each time that their delay ends, so
 	 * hundreds of them would block the queue. They would be refused as this job was, so they are delayed with it.
+	 *
+	 * @param int $waited seconds since this job first found the lock held
 	 */
-	public function postponeOthers(int $delay): void
+	public function postponeOthers(int $delay, int $waited): void
 	{
 		if (!$this->job instanceof DatabaseJob) {
 			return;
@@ -112,8 +114,9 @@ final class ParkedJobs
 		if (count($ids) < self::MIN_POSTPONED) {
 			return;
 		}
-		// Spread out, so that one returns soon if a holder wakes nobody.
-		$time = sprintf('%d + (id - %d) %% %d', $now + $delay, $ids->min(), max($this->longestDelay - $delay, 0) + 1);
+		// Some holders wake nobody. So the jobs return one by one, about as soon as their own doubling delays would end.
+		$spread = max(0, min($waited, $this->longestDelay - $delay));
+		$time = sprintf('%d + (id - %d) %% %d', $now + $delay, $ids->min(), $spread + 1);
 		// By primary key alone: through the index of the queue, MySQL could deadlock with a worker's DELETE.
 		$this->table()->whereIntegerInRaw('id', $ids)->where($isDue)->update(['available_at' => new Expression($time)]);
 	}
@@ -146,7 +149,7 @@ final class ParkedJobs
 		}
 	}
 
-	/** Names the jobs that may be postponed together. */
+	/** Names the jobs that may be postponed together. $attempts is the count after the refund. */
 	private function group(int $attempts): string
 	{
 		return "$this->tag-$this->longestDelay-$attempts";

@@ -86,12 +86,14 @@ final class Parking
 
 	public function park(int $delay): void
 	{
-		// A job with a deadline needs each of its own deliveries.
+		// A job with a deadline needs each of its own deliveries. One that has had the lock was not refused.
 		$mayBePostponed = !$this->contention->hasDeadline() && !$this->contention->hadLock;
 		$delay = $this->contention->refund($delay, $this->jobs->fields($mayBePostponed));
 		$this->jobs->add($delay);
-		if ($mayBePostponed && $this->contention->refunds > 0) {
-			AfterJob::add($this->contention->job, fn () => $this->jobs->postponeOthers($delay));
+		$hasReturnedInVain = $this->contention->refunds > 0;
+		if ($mayBePostponed && $hasReturnedInVain) {
+			$waited = Carbon::now()->getTimestamp() - $this->contention->since;
+			AfterJob::add($this->contention->job, fn () => $this->jobs->postponeOthers($delay, $waited));
 		}
 		// The holder may have ended before it could see this job.
 		$this->wakeAfterJob();
