@@ -21,7 +21,8 @@ $works = function (RedisServer $server, array $options, string $what, string $ho
 	same(true, $lock->release(), "$what: release");
 };
 $refused = function (RedisServer $server, array $options, string $what, array $words, string $host = '127.0.0.1') use ($secret) {
-	$client = new RedisLock\Client(tls_dsn($server, $options, ":$secret", $host), 'test:');
+	// Loading the system's certificates can take seconds under the sanitizers.
+	$client = new RedisLock\Client(tls_dsn($server, $options + ['timeout' => 20], ":$secret", $host), 'test:');
 	$calls = [
 		'acquire' => fn () => $client->lock('job')->acquire(),
 		'release by name' => fn () => $client->release('job', 'token'),
