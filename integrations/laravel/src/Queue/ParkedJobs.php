@@ -114,7 +114,7 @@ final class ParkedJobs
 		if (count($ids) < self::MIN_POSTPONED) {
 			return;
 		}
-		// Some holders wake nobody. So the jobs return one by one, about as soon as their own doubling delays would end.
+		// Some holders wake nobody. So the jobs return one by one, about when their own doubling delays would end.
 		$spread = max(0, min($waited, $this->longestDelay - $delay));
 		$time = sprintf('%d + (id - %d) %% %d', $now + $delay, $ids->min(), $spread + 1);
 		// By primary key alone: through the index of the queue, MySQL could deadlock with a worker's DELETE.
