@@ -85,6 +85,8 @@ from_debian() {
 # unpack_source RELEASE PACKAGE FOLDER: the source package of that release.
 unpack_source() {
 	local archive
+	need xz-utils command -v xz
+	install_missing
 	from_debian "$1" "$3" source --download-only "$2" || return 1
 	# Beside it lies its signature.
 	archive=$(find "$3" -name "$2_*.orig.tar.*" ! -name '*.asc')
