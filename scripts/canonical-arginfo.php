@@ -34,6 +34,16 @@ function with_abstract_methods(string $text): string
 	);
 }
 
+/** A method that shares another class's code: 8.4 writes ZEND_RAW_FENTRY for that too. */
+function with_aliases(string $text): string
+{
+	return (string) preg_replace(
+		'~ZEND_RAW_FENTRY\("(\w+)", zim_(\w+)_\1, (\w+), ([\w|]+), NULL, NULL\)~',
+		'ZEND_MALIAS($2, $1, $1, $3, $4)',
+		$text,
+	);
+}
+
 /** The flags of a class: 8.4 has a function that takes them. */
 function with_flags_set(string $text): string
 {
@@ -46,7 +56,7 @@ function with_flags_set(string $text): string
 }
 
 $text = (string) stream_get_contents(STDIN);
-$text = with_flags_set(with_abstract_methods(without_empty_tables($text)));
+$text = with_flags_set(with_aliases(with_abstract_methods(without_empty_tables($text))));
 $text = (string) preg_replace('~(\bZVAL_DOUBLE\(&\w+, -?\d+)\.0\);~', '$1);', $text);
 $text = (string) preg_replace('~\n{3,}~', "\n\n", $text);
 
