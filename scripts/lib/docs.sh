@@ -57,12 +57,15 @@ find_promtool() {
 		say "fetching promtool"
 		rm -rf "$folder"
 		mkdir -p "$folder"
-		(cd "$folder" && { apt-get download -q prometheus || { alone update_lists && apt-get download -q prometheus; }; } &&
-			dpkg-deb -x prometheus_*.deb . && rm prometheus_*.deb) >"$build_root/promtool.log" 2>&1 ||
+		(cd "$folder" && { download_promtool || { alone update_lists && download_promtool; }; } &&
+			dpkg-deb -x ./*.deb . && rm ./*.deb) >"$build_root/promtool.log" 2>&1 ||
 			{ tail -n 20 "$build_root/promtool.log" >&2; return 1; }
 	fi
 	printf '%s\n' "$folder/usr/bin/promtool"
 }
+
+# Debian 12 has no separate package for it.
+download_promtool() { apt-get download -q promtool || apt-get download -q prometheus; }
 
 update_lists() {
 	local sudo=()
