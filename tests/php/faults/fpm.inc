@@ -7,7 +7,9 @@ function fpm_binary(): ?string
 {
 	$version = PHP_MAJOR_VERSION . '.' . PHP_MINOR_VERSION;
 	$names = ["php-fpm$version", 'php-fpm', "php$version-fpm"];
-	foreach (explode(':', getenv('PATH') . ':/usr/sbin:/usr/local/sbin:' . PHP_BINDIR . ':' . dirname(PHP_BINDIR) . '/sbin') as $folder) {
+	// This PHP's own folders come first: the system's FPM can have the same version, but no threads.
+	$own = dirname(PHP_BINDIR) . '/sbin:' . PHP_BINDIR;
+	foreach (explode(':', "$own:" . getenv('PATH') . ':/usr/sbin:/usr/local/sbin') as $folder) {
 		foreach ($names as $name) {
 			if (is_executable("$folder/$name") && str_contains((string) shell_exec("$folder/$name -n -v 2>/dev/null"), 'PHP ' . PHP_VERSION . ' ')) {
 				return "$folder/$name";
