@@ -48,9 +48,12 @@ for ($i = 1; $i <= 3; $i++) {
 }
 check($asked() === 1, 'and has asked anew');
 
+ob_start();
+phpinfo(INFO_MODULES);
+$scheme = str_contains(ob_get_clean(), 'TLS (rediss://) => not available') ? 'redis' : 'rediss';
 $deployments = [
 	'one server' => 'redis://one.test',
-	'TLS' => 'rediss://tls.test',
+	'TLS, if it is built in' => "$scheme://tls.test",
 	'cluster' => 'redis://node1.test?seed=node2.test:6379',
 	'Sentinel' => 'redis://sentinel.test?sentinel=main',
 	'quorum' => 'redis://a.test,redis://b.test,redis://c.test',
