@@ -151,12 +151,25 @@ static void *create_string(const redisReadTask *task, char *data, size_t length)
 	return reply;
 }
 
+/* The limit of hiredis 0.14. Later versions have none. */
+enum { MAX_DEPTH = 7 };
+
+static int depth_of(const redisReadTask *task)
+{
+	int depth = 0;
+
+	for (; task->parent != NULL; task = task->parent) {
+		depth++;
+	}
+	return depth;
+}
+
 static void *create_array(const redisReadTask *task, element_count elements)
 {
 	rl_reply *reply = task->privdata;
 	rl_value *value;
 
-	if (task->type != REDIS_REPLY_ARRAY || elements > RL_REPLY_ROWS) {
+	if (task->type != REDIS_REPLY_ARRAY || elements > RL_REPLY_ROWS || depth_of(task) > MAX_DEPTH) {
 		return NULL;
 	}
 	if (task->parent == NULL) {
@@ -243,24 +256,21 @@ static redisReplyObjectFunctions functions = {
 #endif
 };
 
-enum { ANY_MAX_DEPTH = 7, ANY_MAX_BYTES = 64 * 1024 * 1024 };
+enum { ANY_MAX_BYTES = 64 * 1024 * 1024 };
 
 /* A reply of any shape is stored in its text buffer: each rl_value, followed by its bytes. */
 static void *append_any(const redisReadTask *task, rl_value value, const char *data)
 {
 	rl_reply *reply = task->privdata;
 	rl_buffer *text = &reply->text;
-	int depth = 0;
+	const int depth = depth_of(task);
 
-	for (; task->parent != NULL; task = task->parent) {
-		depth++;
-	}
 	if (depth == 0) {
 		reply->root.type = value.type;
 		text->length = 0;
 	}
 	value.offset = text->length + sizeof(value);
-	return depth <= ANY_MAX_DEPTH && value.offset <= ANY_MAX_BYTES && rl_buffer_append(text, (char *) &value, sizeof(value))
+	return depth <= MAX_DEPTH && value.offset <= ANY_MAX_BYTES && rl_buffer_append(text, (char *) &value, sizeof(value))
 		&& rl_buffer_append(text, data, value.length) ? text : NULL;
 }
 
