@@ -45,7 +45,7 @@ function sets_summary(string $printed): string
 {
 	$rows = array_slice(printed_rows($printed), 1);
 	$most = static fn (int $column): int => max(0, ...array_map(intval(...), array_column($rows, $column)));
-	return "\nOn one server, a cluster or a quorum, a free set of up to {$most(1)} names takes at most"
+	return "\nOn one server, a cluster or a quorum, a free set of up to {$most(1)} names took at most"
 		. " {$most(2)} round trips to acquire, {$most(3)} to renew and {$most(4)} to release.\n";
 }
 
