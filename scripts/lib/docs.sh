@@ -77,7 +77,7 @@ update_lists() {
 run_ops() {
 	local promtool options
 	wanted "ops: promtool" || return 0
-	promtool=$(find_promtool) || { fail "ops: promtool" "there is no promtool; install what Debian calls prometheus"; return; }
+	promtool=$(find_promtool) || { fail "ops: promtool" "there is no promtool; install Debian's promtool or prometheus"; return; }
 	mapfile -t options < <(php_options "$so")
 	program "ops: promtool" "$(php_binary)" "${options[@]}" -d redislock.stats_groups=1 "$root/tests/system/ops/run.php" "$promtool" \
 		"$TEST_REDIS_SOCKET"

@@ -17,6 +17,8 @@ if (pcntl_fork() === 0) {
 	exit;
 }
 
+// Ends the test if a signal is lost.
+pcntl_alarm(300);
 pcntl_async_signals(true);
 pcntl_signal(SIGUSR1, fn () => throw new RuntimeException());
 // No Redis: a round trip would make the critical moment too rare.
