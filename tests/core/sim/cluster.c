@@ -461,10 +461,6 @@ void cluster_settle(void)
 	settled = true;
 	failing = false;
 	while (target >= 0 && sim_broken() == NULL) {
-		/* A healed node can hang again on a command that waited for it, and no time passes in this loop. */
-		if (!cluster_is_well(&node_all[home]) || !cluster_is_well(&node_all[target])) {
-			node_heal_all();
-		}
 		go_on_moving();
 	}
 	for (int i = 0; i < sim_profile.nodes; i++) {

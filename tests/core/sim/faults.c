@@ -25,6 +25,10 @@ void faults_begin(void)
 void faults_end(void)
 {
 	left = sim_profile.late_releases = 0;
+	/* A fault that still waits for its message would strike a node that has just been healed. */
+	for (int i = 0; i < WIRE_MOST; i++) {
+		wire_all[i].strike = 0;
+	}
 }
 
 static int pick_kind(void)
