@@ -48,9 +48,7 @@ for ($i = 1; $i <= 3; $i++) {
 }
 check($asked() === 1, 'and has asked anew');
 
-ob_start();
-phpinfo(INFO_MODULES);
-$scheme = str_contains(ob_get_clean(), 'TLS (rediss://) => not available') ? 'redis' : 'rediss';
+$scheme = is_built_with_tls() ? 'rediss' : 'redis';
 $deployments = [
 	'one server' => 'redis://one.test',
 	'TLS, if it is built in' => "$scheme://tls.test",

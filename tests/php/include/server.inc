@@ -264,6 +264,13 @@ function find_redis_binary(): ?string
 	return null;
 }
 
+function is_built_with_tls(): bool
+{
+	ob_start();
+	phpinfo(INFO_MODULES);
+	return str_contains(ob_get_clean(), 'TLS (rediss://) => available');
+}
+
 function redis_binary(): string
 {
 	return find_redis_binary() ?? throw new RuntimeException('neither redis-server nor valkey-server is in the PATH');

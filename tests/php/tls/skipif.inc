@@ -1,9 +1,7 @@
 <?php
 /* For --SKIPIF-- of the tests of TLS. */
 require __DIR__ . '/../include/skipif.inc';
-ob_start();
-phpinfo(INFO_MODULES);
-if (!preg_match('/^TLS \(rediss:\/\/\) => available/m', ob_get_clean())) {
+if (!is_built_with_tls()) {
 	echo 'skip redislock was built without TLS';
 } elseif (trim((string) shell_exec('command -v openssl')) === '') {
 	echo 'skip there is no openssl program to make certificates with';
