@@ -201,13 +201,15 @@ static rl_status attach(process *process)
 	holding *holding = of(process);
 	int64_t started;
 	char token[RL_TOKEN_LENGTH];
+	/* A lock finds out by itself whether what it takes over is shared. */
+	int weight = limit > 0 ? mail_weight : 0;
 	rl_status status;
 
-	abandon(process);
-	/* A lock finds out by itself whether what it takes over is shared. */
-	prepare(process, limit > 0 ? mail_weight : 0);
+	/* Taken first: others run during abandon(), and two that attach with one token both hold an exclusive lock. */
 	memcpy(token, mail, sizeof(token));
 	has_mail = false;
+	abandon(process);
+	prepare(process, weight);
 	started = sim_now;
 	status = process->dead ? RL_INTERRUPTED
 		: rl_lock_attach(&holding->lock, &process->client, rl_slice_make(token, sizeof(token)), &process->error);
