@@ -56,6 +56,22 @@ static void a_redirection_is_followed_and_the_slots_are_learned(void **state)
 	assert_sent("0 CLUSTER SLOTS\n0 release lock fence wake wait | B\n0 acquire lock fence | C 30000\n");
 }
 
+static void asking_a_seed_on_an_open_connection_counts_towards_the_deadline(void **state)
+{
+	fixture *f = *state;
+	int64_t began;
+
+	assert_int_equal(acquire(f, 0), RL_OK);
+	rl_masters_become_cluster(f->client->masters);
+	f->client->masters->supposed = true;
+	world_next(PLAIN, (world_plan) {.answer_us = 50 * MS});
+	world_always(ANY, RL_SCRIPT_RENEW, (world_plan) {.fate = UNANSWERED});
+	began = sim_now;
+	assert_int_equal(rl_lock_renew_until(&f->lock, f->client, 30000, process_clock(f->process) + 80 * MS, &f->error),
+		RL_UNCERTAIN);
+	assert_took(began, 80 * MS);
+}
+
 static void the_slots_say_where_a_replica_has_taken_over(void **state)
 {
 	fixture *f = *state;
@@ -574,6 +590,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_redirection_is_followed_and_the_slots_are_learned),
+		TEST(asking_a_seed_on_an_open_connection_counts_towards_the_deadline),
 		TEST(the_slots_say_where_a_replica_has_taken_over),
 		TEST(asking_is_for_one_command),
 		TEST(a_release_names_only_the_lock_while_its_slot_is_open),
