@@ -13,7 +13,8 @@ local function write_details(token, weight, stamp, record, lease)
 		try('DEL', details_key(token, weight))
 		return
 	end
-	try('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease)
+	-- In the last millisecond of a lease PTTL is 0, which SET refuses.
+	try('SET', details_key(token, weight), stamp .. ' ' .. token .. '\n' .. record, 'PX', lease == 0 and 1 or lease)
 	if weight == 0 and redis.call('PTTL', KEYS[2]) < tonumber(lease) then
 		redis.pcall('PEXPIRE', KEYS[2], lease)
 	end
