@@ -28,16 +28,13 @@ static int count;
 
 static token_record tokens[SIM_CLIENTS][PROCESS_TOKENS];
 
-/* One endpoint per process, node and variant: parsed once, and as it was then for every schedule. */
 static const char *const variants[] = {
 	"unix:///%d", "unix:///%d?db=1",
 	/* A cluster, with one node named, and with three; and sentinels, which are the last three nodes. */
 	"redis://127.0.0.1:700%d", "redis://127.0.0.1:700%d?seed=127.0.0.1:7000&seed=127.0.0.1:7001",
 	"redis://127.0.0.1:700%d?sentinel=m&seed=127.0.0.1:7003&seed=127.0.0.1:7004"
 };
-enum { VARIANTS = sizeof(variants) / sizeof(variants[0]) };
-static rl_endpoint *endpoints[SIM_CLIENTS][SIM_NODES][VARIANTS];
-static rl_endpoint as_parsed[SIM_CLIENTS][SIM_NODES][VARIANTS];
+static rl_endpoint *endpoints[SIM_CLIENTS][SIM_NODES];
 
 store_text process_lock_key(void)
 {
@@ -197,24 +194,19 @@ static rl_endpoint *get_endpoint(int client, int node)
 {
 	int variant = sim_profile.sentinels > 0 ? 4 : sim_profile.cluster ? 2 + client % 2
 		: sim_profile.databases && client % 2 == 1;
-	rl_endpoint **place = &endpoints[client][node][variant];
-	rl_endpoint *fresh = &as_parsed[client][node][variant];
+	rl_endpoint **place = &endpoints[client][node];
 	rl_error error;
+	char dsn[128];
 
+	/* What an earlier schedule has learned of the servers would make this one another one than its seed says. */
+	rl_endpoint_release(*place);
+	snprintf(dsn, sizeof(dsn), variants[variant],
+		sim_profile.sentinels > 0 ? sim_profile.nodes - sim_profile.sentinels : node);
+	*place = rl_endpoint_parse(dsn, strlen(dsn), &error);
 	if (*place == NULL) {
-		char dsn[128];
-
-		snprintf(dsn, sizeof(dsn), variants[variant], node);
-		*place = rl_endpoint_parse(dsn, strlen(dsn), &error);
-		if (*place == NULL) {
-			fprintf(stderr, "tests/core/sim: %s\n", error.message);
-			abort();
-		}
-		*fresh = **place;
+		fprintf(stderr, "tests/core/sim: %s\n", error.message);
+		abort();
 	}
-	/* What an earlier schedule has learned of the server would make this one another one than its seed says. */
-	fresh->references = (*place)->references;
-	**place = *fresh;
 	(*place)->persistent = true;
 	(*place)->replicas = sim_profile.replicas;
 	return *place;
@@ -263,7 +255,7 @@ static void prepare(process *process)
 		.interrupted = hook_interrupted
 	};
 	for (int i = 0; i < p->nodes; i++) {
-		process->nodes[i].endpoint = get_endpoint(id, p->sentinels > 0 ? p->nodes - p->sentinels : i);
+		process->nodes[i].endpoint = get_endpoint(id, i);
 	}
 	process->client = (rl_client) {
 		.topology = p->quorum ? &rl_topology_quorum : &rl_topology_server,
@@ -288,6 +280,10 @@ void process_begin(int clients)
 	for (int i = 0; i < clients; i++) {
 		process_all[i].id = i;
 		prepare(&process_all[i]);
+	}
+	/* The rules look at all processes, also at those that only an earlier schedule had. */
+	for (int i = clients; i < SIM_CLIENTS; i++) {
+		process_all[i] = (process) {.fiber = process_all[i].fiber};
 	}
 }
 
