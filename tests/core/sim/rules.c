@@ -365,6 +365,10 @@ static void check_master(const process *process, const operation *operation)
 	const int64_t known = cluster_serves_since();
 
 	for (int i = 0; i < sim_profile.nodes && sim_profile.sentinels > 0; i++) {
+		/* An attach that was repeated on the new master leaves its unused fence on the old one. */
+		if (operation->kind == OPERATION_ATTACH && node_all[i].grant.fence != process->lock.fence) {
+			continue;
+		}
 		if (node_all[i].grant.operation == process->operation && !cluster_counts(&node_all[i]) && node_all[i].follows < 0
 				&& known != SIM_NEVER && known + 1400 * SIM_MS < operation->started && is_undisturbed(process, operation)) {
 			sim_break("master: c%d has got the lock from n%d, and the sentinels have named n%d since %.6f", process->id, i,
