@@ -109,7 +109,7 @@ static void a_call_that_cannot_log_in_does_not_blame_the_node(void **state)
 	world_pass(1 * S);
 	world_always(ANY, ANY, (world_plan) {.answer_us = 10 * MS});
 	endpoint->asks_login = true;
-	endpoint->user = (char *) "worker";
+	endpoint->user = strdup("worker");
 	rl_call_begin(&call, f->client, process_clock(f->process), 0, f->lock.keys.lock, &f->error);
 	call.interruptible = false;
 	assert_int_equal(f->client->topology->renew(&call, &f->lock.keys, rl_slice_text("nobody"), 1000, &valid_until),
