@@ -35,12 +35,17 @@ abstract class ApplicationTestCase extends TestCase
 		return $app;
 	}
 
-	protected function tearDown(): void
+	protected function endProcesses(): void
 	{
 		foreach ($this->processes as $process) {
 			$process->end();
 		}
 		$this->processes = [];
+	}
+
+	protected function tearDown(): void
+	{
+		$this->endProcesses();
 		foreach (array_keys($this->environment()) as $name) {
 			putenv($name);
 			unset($_ENV[$name], $_SERVER[$name]);

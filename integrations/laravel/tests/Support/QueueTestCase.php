@@ -50,6 +50,8 @@ abstract class QueueTestCase extends ApplicationTestCase
 
 	protected function tearDown(): void
 	{
+		// A worker that still writes can deadlock with the DROP.
+		$this->endProcesses();
 		DB::statement("DROP SCHEMA $this->id CASCADE");
 		parent::tearDown();
 	}
