@@ -53,7 +53,7 @@ $main = <<<'PHP'
 $opcache = ['opcache.enable_cli' => '1', 'opcache.file_update_protection' => '0'];
 // Opcache leaks under the sanitizers.
 if (!extension_loaded('Zend OPcache') && is_file(PHP_EXTENSION_DIR . '/opcache.so') && !getenv('TEST_ASAN')) {
-	$opcache['zend_extension'] = 'opcache';
+	$opcache['zend_extension'] = PHP_EXTENSION_DIR . '/opcache.so';
 }
 foreach (['as compiled' => ['opcache.enable_cli' => '0'], 'optimized' => $opcache] as $how => $settings) {
 	$ran = run_php($main, $settings, ['DSN' => $server->dsn(), 'FILE' => "$server->dir/shapes.php"]);

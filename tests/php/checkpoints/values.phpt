@@ -3,7 +3,7 @@ A lost lock changes no computed value in any mode of opcache; under the JIT noth
 --EXTENSIONS--
 redislock
 --SKIPIF--
-<?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+<?php require __DIR__ . '/../tool/skipif_missing.inc'; require __DIR__ . '/../include/skipif_slow.inc'; ?>
 --FILE--
 <?php
 
@@ -12,7 +12,7 @@ require __DIR__ . '/../tool/tool.inc';
 $opcache = ['opcache.enable_cli' => '1', 'opcache.file_update_protection' => '0', 'opcache.jit_buffer_size' => '16M'];
 $modes = ['no opcache' => ['opcache.enable_cli' => '0', 'opcache.jit' => 'tracing'] + $opcache];
 if (!extension_loaded('Zend OPcache') && is_file(PHP_EXTENSION_DIR . '/opcache.so')) {
-	$opcache['zend_extension'] = 'opcache';
+	$opcache['zend_extension'] = PHP_EXTENSION_DIR . '/opcache.so';
 }
 // A minimal build of PHP has no opcache, and opcache leaks under the sanitizers.
 if ((extension_loaded('Zend OPcache') || isset($opcache['zend_extension'])) && !getenv('TEST_ASAN')) {

@@ -2,6 +2,7 @@
 A login that changes: asked for when a connection is made, and only then
 --EXTENSIONS--
 redislock
+posix
 pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>

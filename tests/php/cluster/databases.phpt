@@ -3,7 +3,7 @@ The server decides whether a cluster has databases
 --EXTENSIONS--
 redislock
 --SKIPIF--
-<?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+<?php require __DIR__ . '/../tool/skipif_missing.inc'; require __DIR__ . '/../include/skipif_slow.inc'; ?>
 --FILE--
 <?php
 require __DIR__ . '/../include/cluster.inc';

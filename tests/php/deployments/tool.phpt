@@ -4,6 +4,7 @@ redislock works wherever a lock works: server, Sentinel, cluster, replicas and q
 redislock
 --SKIPIF--
 <?php
+require __DIR__ . '/../tool/skipif.inc';
 require __DIR__ . '/../tls/skipif.inc';
 require __DIR__ . '/../include/skipif_slow.inc';
 --FILE--

@@ -11,13 +11,25 @@ declare(strict_types=1);
 
 require_once __DIR__ . '/shared.inc';
 
+/** The settings that this PHP started with, as options. Unlike run-tests.php, `pecl run-tests` does not pass them on. */
+function startup_settings(): string
+{
+	$options = '';
+	foreach (array_keys(ini_get_all()) as $name) {
+		if (is_string($value = get_cfg_var($name))) {
+			$options .= ' -d ' . escapeshellarg("$name=\"$value\"");
+		}
+	}
+	return $options;
+}
+
 /** The command line of PHP as this test runs it, up to the script. */
 function php_command(array $settings = []): string
 {
 	// What the process must have in common with the test is in the environment, once it was asked for.
 	prefix();
 	shared_socket();
-	$command = escapeshellarg(PHP_BINARY) . ' ' . (getenv('TEST_PHP_EXTRA_ARGS') ?: throw new RuntimeException('not run by run-tests.php'));
+	$command = escapeshellarg(PHP_BINARY) . ' ' . (getenv('TEST_PHP_EXTRA_ARGS') ?: startup_settings());
 	foreach ($settings as $name => $value) {
 		$command .= ' -d ' . escapeshellarg("$name=\"$value\"");
 	}

@@ -2,6 +2,7 @@
 PHP-FPM: a worker that kept a lock serves the next requests, and nothing is renewed after the request that wanted it
 --EXTENSIONS--
 redislock
+posix
 --SKIPIF--
 <?php
 require __DIR__ . '/../include/skipif_slow.inc';

@@ -14,8 +14,8 @@ foreach (['RedisLock', 'RedisLock\Client'] as $class) {
 }
 eval('class Mine extends RedisLock {}');
 ?>
---EXPECTF--
+--EXPECTREGEX--
 RedisLock: final, can be made
-RedisLock\Client: final, can be made
+RedisLock\\Client: final, can be made
 
-Fatal error: Class Mine %s final class%SRedisLock%S in %s(%d) : eval()'d code on line %d
+Fatal error: Class Mine [^\n]+ final class[^\n]*RedisLock[^\n]* in [^\n]+\(\d+\) : eval\(\)'d code on line \d+

@@ -2,6 +2,7 @@
 Quorum: the end of a process gives back what it holds, on every node
 --EXTENSIONS--
 redislock
+posix
 pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>

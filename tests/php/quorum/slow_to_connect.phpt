@@ -2,6 +2,7 @@
 Quorum: a node that is slow to connect delays nobody
 --EXTENSIONS--
 redislock
+sockets
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
 --FILE--

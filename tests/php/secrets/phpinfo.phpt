@@ -23,8 +23,10 @@ foreach ([$dsn, $several, 'unix://:hush%40hush@/run/redis.sock?db=3', 'redis://:
 $folder = sys_get_temp_dir() . '/redislock-ini-' . bin2hex(random_bytes(6));
 mkdir($folder);
 file_put_contents("$folder/99-test.ini", "redislock.servers=\"$dsn\"\n");
+// Under `pecl run-tests`, the usual folders are what loads the extension.
+$folders = php_ini_scanned_files() ? getenv('PHP_INI_SCAN_DIR') . ":$folder" : $folder;
 foreach (['-i', '--ri redislock'] as $option) {
-	$output = shell_exec('env -u LD_PRELOAD true; PHP_INI_SCAN_DIR=' . escapeshellarg($folder) . ' ' . preg_replace("/ '?-n'? /", ' ', php_command()) . " $option 2>&1");
+	$output = shell_exec('env -u LD_PRELOAD true; PHP_INI_SCAN_DIR=' . escapeshellarg($folders) . ' ' . preg_replace("/ '?-n'? /", ' ', php_command()) . " $option 2>&1");
 	check(str_contains($output, 'redislock.servers => '), "php $option shows the setting", output: substr($output, 0, 500));
 	check(str_contains($output, '127.0.0.1:6399'), "php $option shows the host");
 	check(!str_contains($output, 'hush'), "php $option does not show the password");

@@ -2,6 +2,7 @@
 TLS: a server that wants a certificate of its client
 --EXTENSIONS--
 redislock
+posix
 --SKIPIF--
 <?php require __DIR__ . '/skipif.inc'; ?>
 --FILE--

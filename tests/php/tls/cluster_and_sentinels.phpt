@@ -3,7 +3,7 @@ TLS to all nodes of a cluster, and to sentinels and their master
 --EXTENSIONS--
 redislock
 --SKIPIF--
-<?php require __DIR__ . '/skipif.inc'; ?>
+<?php require __DIR__ . '/../tool/skipif_missing.inc'; require __DIR__ . '/skipif.inc'; ?>
 --INI--
 redislock.connect_timeout=10
 redislock.timeout=10

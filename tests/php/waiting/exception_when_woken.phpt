@@ -2,6 +2,7 @@
 A waiter leaves by an exception at the moment it is woken: its wake-up goes to the next one
 --EXTENSIONS--
 redislock
+pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>
 --FILE--

@@ -2,6 +2,7 @@
 A signal handler forks during a wait: parent and child are two waiters, and neither takes the other's place
 --EXTENSIONS--
 redislock
+pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>
 --FILE--

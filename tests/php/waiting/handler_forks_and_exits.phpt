@@ -2,6 +2,7 @@
 A signal handler forks during a wait and the child exits: the parent does not notice
 --EXTENSIONS--
 redislock
+pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>
 --FILE--

@@ -2,6 +2,7 @@
 After the last waiter is gone nothing but the fence key is left, however it went
 --EXTENSIONS--
 redislock
+pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
 --FILE--

@@ -2,6 +2,7 @@
 Two locks of one process, waited for one inside the other, also from a signal handler
 --EXTENSIONS--
 redislock
+pcntl
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>
 --FILE--
