@@ -155,9 +155,7 @@ put_tree() {
 	local target=$1/redislock
 	mkdir -p "$target"
 	find "$target" -mindepth 1 -maxdepth 1 ! -name '.build*' -exec rm -rf {} +
-	(cd "$root" && git ls-files -z --cached --others --exclude-standard | while IFS= read -r -d '' file; do
-		[ ! -e "$file" ] || printf '%s\0' "$file"
-	done | tar --null -T - -c) | tar -x -C "$target"
+	"$root/scripts/tree-files" | tar -C "$root" --null -T - -c | tar -x -C "$target"
 }
 
 # A PHP that no package has: what the tests use, and the library for a program with threads.
