@@ -19,7 +19,7 @@ final class SwooleScheduler implements Scheduler
 	public function __construct()
 	{
 		if (!extension_loaded('swoole')) {
-			throw new LogicException('SwooleScheduler needs the extension swoole');
+			throw new LogicException('SwooleScheduler needs the swoole extension');
 		}
 	}
 

@@ -39,7 +39,10 @@ final class Extension
 	{
 		if (!Capabilities::hasLocks()) {
 			throw new RuntimeException(sprintf(
-				'Locks need the PHP extension "redislock", and this PHP (%s %s, %s) has not loaded it. Install it as docs/install.md of redislock says, and add "extension=redislock" to the configuration of this PHP. Where no extension can be installed: composer require redislock/polyfill. If "php --ri redislock" finds it, restart PHP-FPM and the workers',
+				'Locks need the PHP extension "redislock", but it is not loaded (%s %s, %s). Install it as described '
+					. 'in redislock\'s docs/install.md, and add "extension=redislock" to php.ini. If "php --ri '
+					. 'redislock" already finds it, restart PHP-FPM and the workers. If you cannot install extensions, '
+					. 'run: composer require redislock/polyfill',
 				PHP_SAPI,
 				PHP_VERSION,
 				Host::iniFile() ?: 'without a php.ini',

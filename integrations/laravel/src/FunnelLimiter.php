@@ -60,7 +60,9 @@ final class FunnelLimiter extends ConcurrencyLimiter
 				Checkpoints::reach();
 				$left = $deadline - hrtime(true) / 1e9;
 				if ($left <= 0) {
-					throw new LimiterTimeoutException("\"$this->name\": no place became free in $timeout seconds");
+					throw new LimiterTimeoutException(
+						"No slot in the funnel \"$this->name\" became free within $timeout seconds",
+					);
 				}
 				usleep((int) min(max($sleep, 0) * 1e3, $left * 1e6));
 				$this->locks->retry()->call(static fn () => $permit?->renew());

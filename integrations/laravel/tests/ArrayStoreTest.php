@@ -89,7 +89,7 @@ final class ArrayStoreTest extends ApplicationTestCase
 				$wrong();
 				$this->fail('there is no fence');
 			} catch (LogicException $problem) {
-				$this->assertStringContainsString('it needs the middleware Fenced without atMost()', $problem->getMessage());
+				$this->assertStringContainsString('Add the Fenced middleware without atMost()', $problem->getMessage());
 			}
 		}
 	}

@@ -271,7 +271,7 @@ final class FencedTest extends QueueTestCase
 		$reports = $this->collectReports();
 		(new Fenced('a'))->handle(new FencedJob('a'), fn () => Cache::lock('a')->forceRelease());
 		$this->assertCount(1, $reports);
-		$this->assertStringContainsString('its lease had not expired, so somebody released it by force', $reports[0]->getMessage());
+		$this->assertStringContainsString('its lease had not expired, so it was released by force', $reports[0]->getMessage());
 	}
 
 	public function testAForcedReleaseThatARenewalFoundIsNotReportedAsExpiry(): void
@@ -280,7 +280,7 @@ final class FencedTest extends QueueTestCase
 		(new Fenced('a'))->handle(new FencedJob('a'), fn ($job) => [Cache::lock('a')->forceRelease(), $job->renewFence()]);
 		$this->assertCount(1, $reports);
 		$this->assertStringContainsString('not ours any more', $reports[0]->getMessage());
-		$this->assertStringNotContainsString('was over', $reports[0]->getMessage());
+		$this->assertStringNotContainsString('had a TTL of', $reports[0]->getMessage());
 	}
 
 	public function testRenewing(): void
@@ -423,7 +423,7 @@ final class FencedTest extends QueueTestCase
 	public function testWithoutAFence(): void
 	{
 		$this->expectException(LogicException::class);
-		$this->expectExceptionMessage('middleware Fenced');
+		$this->expectExceptionMessage('Fenced middleware');
 		(new FencedJob('a'))->fence();
 	}
 
@@ -504,7 +504,7 @@ final class FencedTest extends QueueTestCase
 				$use();
 				$this->fail('it was taken');
 			} catch (InvalidArgumentException $problem) {
-				$this->assertMatchesRegularExpression('/name|The (lease|number of jobs|wait|grace time) must be|back to the queue/', $problem->getMessage());
+				$this->assertMatchesRegularExpression('/name|(expireAfter|atMost|waitFor|interruptAfter|releaseAfter)\(\) \w+ must be/', $problem->getMessage());
 			}
 		}
 		foreach (['lease' => 0, 'wait' => 'long', 'grace' => 'never', 'release_after' => [5, 4]] as $setting => $value) {

@@ -325,8 +325,8 @@ final class LockTest extends ApplicationTestCase
 		}
 		$lock = Cache::lock('a', 10);
 		foreach ([
-			'The lease of a lock must be a number of seconds, not \'5 minutes\'' => fn () => Cache::lock('a', '5 minutes'),
-			'The lease of a lock must be a number of seconds, not array' => fn () => $lock->refresh([5]),
+			'The TTL of a lock must be a number of seconds, not \'5 minutes\'' => fn () => Cache::lock('a', '5 minutes'),
+			'The TTL of a lock must be a number of seconds, not array' => fn () => $lock->refresh([5]),
 			'The wait of a lock must be a number of seconds, not \'1 minute\'' => fn () => $lock->block('1 minute'),
 		] as $message => $use) {
 			try {
@@ -352,7 +352,7 @@ final class LockTest extends ApplicationTestCase
 					$this->fail("took a lease of $seconds seconds");
 				} catch (InvalidArgumentException $problem) {
 					$this->assertSame(
-						'The lease of a lock must be 1 to 2678400 seconds, or 0 for the setting redislock.forever, not ' . var_export($seconds, true),
+						'The TTL of a lock must be 1 to 2678400 seconds, or 0 to use the setting redislock.forever, not ' . var_export($seconds, true),
 						$problem->getMessage(),
 					);
 				}
@@ -437,13 +437,13 @@ final class LockTest extends ApplicationTestCase
 			Cache::lock('a', 10)->block(1);
 			$this->fail('got it');
 		} catch (LockTimeoutException $exception) {
-			$this->assertStringContainsString('"a" was held by somebody else', $exception->getMessage());
+			$this->assertStringContainsString('"a" was still held by another owner', $exception->getMessage());
 		}
 	}
 
 	public function testWaitingForOneself(): void
 	{
-		$message = '"a" was held by another object of this process';
+		$message = '"a" was still held by another lock object in this process';
 		$wait = function () use (&$message): void {
 			try {
 				Cache::lock('a', 10)->block(0);
@@ -458,7 +458,7 @@ final class LockTest extends ApplicationTestCase
 		$lock->get();
 		$this->redis()->set($this->key('a'), 'somebody');
 		$this->assertFalse($lock->release());
-		$message = '"a" was held by somebody else';
+		$message = '"a" was still held by another owner';
 		$wait();
 		// Permits of that name have nothing to do with it.
 		(new Fenced('a'))->atMost(2)->handle(new FencedJob('a'), $wait);

@@ -10,7 +10,7 @@ use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
 
-/** A failover of the database has lost the claim of a running job. */
+/** A failover of the database recorded is missing of a running job. */
 final class LostClaimTest extends DatabaseTestCase
 {
 	private const WRITE = 'UPDATE counters SET n = n + 1';
@@ -35,7 +35,7 @@ final class LostClaimTest extends DatabaseTestCase
 			$this->runSynchronously($job('UPDATE redislock_fences SET fence = fence - 1'), [Fenced::writes('a')]);
 			$this->fail('it was not refused');
 		} catch (StaleFenceException $stale) {
-			$this->assertStringContainsString('has lost the claim', $stale->getMessage());
+			$this->assertStringContainsString('recorded is missing', $stale->getMessage());
 		}
 		$this->assertSame(0, $this->database->committed());
 

@@ -14,6 +14,8 @@ use RedisLock\Laravel\Once;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Pdo\Schema;
 use RedisLock\Pdo\Writes\UnfinishedException;
+use Symfony\Component\Console\Input\ArgvInput;
+use Symfony\Component\Console\Output\BufferedOutput;
 use Symfony\Component\Console\Tester\CommandTester;
 
 /** php artisan redislock:once */
@@ -38,7 +40,7 @@ final class OnceCommandTest extends DatabaseTestCase
 		$post = fn (): int => $this->postJson('/payments')->status();
 		$this->assertSame([500, 500], [$post(), $post()]);
 		$this->assertStringStartsWith(
-			'The id "<info>\'\"\u001b\u0000' . "\u{fffd}\" is recorded on the connection \"main\"",
+			'The ID "<info>\'\"\u001b\u0000' . "\u{fffd}\" is recorded on the connection \"main\"",
 			$this->command(0, $id, self::RESOLVE),
 		);
 		$this->assertSame([200, 1], [$post(), $this->database->committed()]);
@@ -107,6 +109,35 @@ final class OnceCommandTest extends DatabaseTestCase
 	private static function write(): void
 	{
 		DB::table('counters')->where('id', 1)->increment('n');
+	}
+
+	public function testTheCommandsInTheExceptionRunAsPrinted(): void
+	{
+		$this->useDatabase('sqlite');
+		$this->collectReports();
+		$printable = ['fee:3', '-1', '--help', 'a b', '$HOME; `echo x` *', 'café'];
+		foreach ([...$printable, "-it's", 'App\Fee', "a\n\xff"] as $id) {
+			$run = static fn () => Once::run($id, self::writeAndLoseWork(...));
+			// The callback runs in the second round only if --forget has worked.
+			foreach (['/console command (.+) so that/', '/then run (.+)$/'] as $pattern) {
+				$this->assertThrows($run, DomainException::class);
+				$message = rescue($run, static fn (UnfinishedException $problem) => $problem->getMessage(), false);
+				$this->assertSame(1, preg_match($pattern, $message, $found), $message);
+				$quoted = "'" . str_replace("'", "'\\''", $id) . "'";
+				$line = str_replace('ID (replace ID with the shell-quoted ID)', $quoted, $found[1], $placeholders);
+				$this->assertSame(in_array($id, $printable, true) ? 0 : 1, $placeholders, $message);
+				$this->pasteAndConfirm($line);
+			}
+			$this->assertFalse($run());
+		}
+	}
+
+	/** A real shell splits the line into arguments. */
+	private function pasteAndConfirm(string $line): void
+	{
+		$input = new ArgvInput(explode("\0", shell_exec("printf '%s\\0' artisan $line"), -1));
+		$input->setStream(fopen('data:,yes', 'r'));
+		$this->assertSame(0, Artisan::handle($input, $output = new BufferedOutput()), $output->fetch());
 	}
 
 	private static function writeAndLoseWork(): void

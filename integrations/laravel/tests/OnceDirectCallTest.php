@@ -86,7 +86,7 @@ final class OnceDirectCallTest extends DatabaseTestCase
 			fn () => $this->callerIn('routes')(self::job()),
 		];
 		foreach ($calls as $call) {
-			$this->assertThrows($call, CannotFenceException::class, 'Give it the middleware');
+			$this->assertThrows($call, CannotFenceException::class, 'Add the Fenced::writes() middleware');
 		}
 		$this->assertSame(0, $this->database->committed());
 	}

@@ -171,7 +171,7 @@ final class OnceTest extends DatabaseTestCase
 		];
 		foreach ($uses as $use) {
 			$this->assertInstanceOf(CannotFenceException::class, $problem = $this->thrownBy($use));
-			$this->assertStringContainsString('"main". Give it the middleware Fenced::writes', $problem->getMessage());
+			$this->assertStringContainsString('"main". Add the Fenced::writes() middleware', $problem->getMessage());
 		}
 		$this->assertSame(0, $this->database->committed());
 		$inside = fn () => $this->assertSame(1, DB::connection('second')->transactionLevel());

@@ -97,7 +97,7 @@ final class StoreTest extends ApplicationTestCase
 	public function testCommands(): void
 	{
 		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'a']));
-		$this->assertStringContainsString("free\nlast fence: none\nwaiting for it: nobody\nprefix for the command-line tool: --prefix=app:$this->id:\n", Artisan::output());
+		$this->assertStringContainsString("free\nlast fence: none\nhas waiters: no\nprefix for the command-line tool: --prefix=app:$this->id:\n", Artisan::output());
 
 		$lock = Cache::lock('a', 100);
 		$lock->get();
@@ -111,14 +111,14 @@ final class StoreTest extends ApplicationTestCase
 		$this->assertSame($this->key('a'), "$said[prefix]a");
 
 		$this->assertSame(1, Artisan::call('redislock:release', ['name' => 'a', 'token' => 'other']));
-		$this->assertStringContainsString('does not hold', Artisan::output());
+		$this->assertStringContainsString('is not held with that owner token', Artisan::output());
 		$this->assertTrue($lock->isOwnedByCurrentProcess());
 		$this->assertSame(0, Artisan::call('redislock:release', ['name' => 'a', 'token' => $owner]));
 		$this->assertFalse($lock->isOwnedByCurrentProcess());
 
 		Cache::store('stock')->lock('b', 0, "\xff")->get();
 		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'b']));
-		$this->assertStringContainsString('without an end', Artisan::output());
+		$this->assertStringContainsString('with no expiry', Artisan::output());
 		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'b', '--json' => true]));
 		$this->assertNull(json_decode(Artisan::output(), true, 9, JSON_THROW_ON_ERROR)['remaining']);
 

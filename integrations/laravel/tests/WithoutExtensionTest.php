@@ -68,7 +68,7 @@ final class WithoutExtensionTest extends QueueTestCase
 				echo \$problem->getMessage();
 			}
 			CODE);
-		$this->assertStringStartsWith('Locks need the PHP extension "redislock", and this PHP (cli ' . PHP_VERSION, $message);
+		$this->assertStringStartsWith('Locks need the PHP extension "redislock", but it is not loaded (cli ' . PHP_VERSION, $message);
 		$this->assertStringContainsString('extension=redislock', $message);
 		$this->assertSame(0, $this->jobsInQueue());
 	}

@@ -27,18 +27,23 @@ final class StaleFenceException extends RuntimeException
 		// A resource may hold any bytes, and a message goes to logs and terminals. Its length is limited for the same
 		// reason; the property has all of it.
 		$shown = addcslashes(substr($resource, 0, 100), "\0..\37\"\\\177..\377") . (strlen($resource) > 100 ? '…' : '');
-		parent::__construct("Fence $fence is stale for \"$shown\": $largest has been seen" . $this->cause());
+		parent::__construct("Fence $fence is stale for \"$shown\": the database has recorded fencing token $largest, "
+			. 'so this operation was rejected' . $this->cause());
 	}
 
-	/** Nothing for the usual one, a later holder. */
 	private function cause(): string
 	{
 		if ($this->largest < $this->fence) {
-			return '. The fence table has lost the claim of this holder: it was emptied, or the database failed over';
+			return '. The token that this lock holder recorded is missing: the fence table was emptied, '
+				. 'or the database failed over';
 		}
-		return $this->largest - max($this->fence, time() * 1_000_000) <= self::CLOCK_TOLERANCE ? '' : sprintf(
-			'. That lies in the future (%s UTC): the clock of Redis was once ahead, and every holder is refused until then.'
-				. ' To repair it, run: redislock raise-fence NAME %d',
+		if ($this->largest - max($this->fence, time() * 1_000_000) <= self::CLOCK_TOLERANCE) {
+			return '. Another worker has probably acquired the lock since';
+		}
+		return sprintf(
+			". The recorded token lies in the future (%s UTC), probably because the Redis server's clock was once "
+				. 'ahead. Every lock holder will be rejected until then. To fix this, '
+				. 'run the following with the name of the lock: redislock raise-fence NAME %d',
 			gmdate('Y-m-d H:i', intdiv($this->largest, 1_000_000)),
 			$this->largest,
 		);

@@ -33,18 +33,18 @@ final class IdCommandTest extends TestCase
 		$this->connect($driver);
 		$this->record('a')->mark($this->raw, Unfinished::Failed);
 		$this->record('b')->mark($this->raw, Unfinished::Failed);
-		$this->assertCommand(0, 'since 2023-11-14 22:13:20 UTC%aIt is marked: %scalled fail()', 'a');
+		$this->assertCommand(0, 'since 2023-11-14 22:13:20 UTC%aIt is flagged as unfinished: %scalled fail()', 'a');
 		$this->assertCommand(2, 'not both', 'a', 'resolve forget');
 		$this->assertCommand(2, 'bytes, not 0', '');
 		foreach (['resolve', 'forget'] as $option) {
-			$this->assertCommand(1, 'It is marked%aNothing was changed', 'a', $option, static fn () => false);
+			$this->assertCommand(1, 'It is flagged%aNothing was changed', 'a', $option, static fn () => false);
 			$this->assertCommand(1, 'is not recorded', 'A', $option, $this->fail(...));
 		}
-		$this->assertCommand(0, 'The mark is cleared', 'a', 'resolve');
-		$this->assertCommand(0, 'since 2023-11-14 22:13:20 UTC%aIt has no mark', 'a', 'resolve', $this->fail(...));
-		$this->assertCommand(0, 'The id is deleted', 'a', 'forget');
+		$this->assertCommand(0, 'The flag was cleared', 'a', 'resolve');
+		$this->assertCommand(0, 'since 2023-11-14 22:13:20 UTC%aIt is not flagged', 'a', 'resolve', $this->fail(...));
+		$this->assertCommand(0, 'The ID was deleted', 'a', 'forget');
 		$this->assertCommand(0, 'is not recorded', 'a');
-		$this->assertCommand(0, 'It is marked', 'b');
+		$this->assertCommand(0, 'It is flagged', 'b');
 	}
 
 	/** While it asks, somebody else forgets the id, and the job runs again with the same outcome. */
@@ -54,12 +54,12 @@ final class IdCommandTest extends TestCase
 		$this->connect($driver);
 		foreach (['resolve', 'forget'] as $id) {
 			$this->record($id)->mark($this->raw, Unfinished::Failed);
-			$this->assertCommand(1, 'meanwhile', $id, $id, function () use ($id): bool {
+			$this->assertCommand(1, 'in the meantime', $id, $id, function () use ($id): bool {
 				$this->assertCommand(0, 'deleted', $id, 'forget');
 				$this->record($id, secondsLater: 1)->mark($this->raw, Unfinished::Failed);
 				return true;
 			});
-			$this->assertCommand(0, 'It is marked', $id);
+			$this->assertCommand(0, 'It is flagged', $id);
 		}
 	}
 
@@ -68,7 +68,7 @@ final class IdCommandTest extends TestCase
 		$message = static fn (string $id): string => Unfinished::AfterCommit->exception($id)->getMessage();
 		$this->assertStringMatchesFormat('%swrites are committed%s redislock:once fee:3 --resolve', $message('fee:3'));
 		foreach (['a b', '$HOME', '--forget', "a\n", "'"] as $id) {
-			$this->assertStringEndsWith('redislock:once ID --resolve', $message($id));
+			$this->assertMatchesRegularExpression("/redislock:once --resolve -- ('[^'\n]+'|ID \(.*\))$/", $message($id));
 		}
 		$this->assertStringContainsString('"é\u001b\u007f\u009b\u202e\n"', $message("é\e\x7f\u{9b}\u{202e}\n"));
 	}
@@ -83,7 +83,7 @@ final class IdCommandTest extends TestCase
 		foreach (Unfinished::cases() as $cause) {
 			$this->record($cause->name)->mark($this->raw, $cause);
 		}
-		$this->assertSame(['hint fence-table-marks: once() has marked 3 of 5 ids as unfinished'], $this->findings());
+		$this->assertSame(['hint fence-table-marks: once() has flagged 3 of 5 IDs as unfinished'], $this->findings());
 	}
 
 	public function testTheDoctorReadsOnlyAPartOfALargeTable(): void

@@ -48,14 +48,23 @@ final class SessionLock
 		try {
 			$client->lock('session', $ttl, renewFor: $renewFor);
 		} catch (ValueError $error) {
-			throw new ValueError("A session lock cannot have a ttl of $ttl s here: {$error->getMessage()}", 0, $error);
+			throw new ValueError(
+				"The session lock's ttl of $ttl s is invalid for this Redis client: {$error->getMessage()}",
+				0,
+				$error,
+			);
 		}
 		if ($maxWaiters > 0) {
 			// A quorum has no semaphores. That must not first show when two requests meet.
 			try {
 				$client->semaphore('session', $maxWaiters);
 			} catch (ValueError $error) {
-				throw new ValueError("A session lock cannot have maxWaiters here: {$error->getMessage()}", 0, $error);
+				throw new ValueError(
+					"The session lock's maxWaiters option cannot be used with this "
+						. "Redis client: {$error->getMessage()}",
+					0,
+					$error,
+				);
 			}
 		}
 	}
@@ -101,7 +110,7 @@ final class SessionLock
 			return $this->renew($this->lock);
 		} catch (FailureException $failure) {
 			// An UncertainException would suggest that the session may have been saved.
-			$message = "The session was not saved: its lock cannot be checked: {$failure->getMessage()}";
+			$message = "The session was not saved: its lock could not be checked: {$failure->getMessage()}";
 			$this->tolerate($this->failOpen ? $failure : new ConnectionException($message, 0, $failure));
 			return true;
 		}
@@ -194,7 +203,7 @@ final class SessionLock
 		$permit = $this->maxWaiters === null ? null : $this->takePermit($name, $this->maxWaiters);
 		if ($lock->acquire($this->wait) === null) {
 			throw new SessionBusyException(
-				"The session did not start: other requests held it for $this->wait s ($name)",
+				"The session did not start: it was still locked by another request after $this->wait s ($name)",
 			);
 		}
 	}
@@ -209,7 +218,10 @@ final class SessionLock
 			renewFor: $this->longestWait(),
 		);
 		if ($permit?->acquire() === null) {
-			throw new SessionBusyException("The session did not start: it is in use, and maxWaiters is $limit ($name)");
+			throw new SessionBusyException(
+				'The session did not start: it is locked by another request, '
+					. "and no more requests may wait because maxWaiters is $limit ($name)",
+			);
 		}
 		return $permit;
 	}
@@ -226,7 +238,7 @@ final class SessionLock
 		}
 		$this->isBypassed = true;
 		// Not a warning: an error handler could turn that into the exception that the user has opted out of.
-		error_log("redislock/session: the request goes on without a session lock: {$failure->getMessage()}");
+		error_log("redislock/session: the request continues without a session lock: {$failure->getMessage()}");
 	}
 
 	private static function releaseOnPolyfill(?Mutex $lock): void

@@ -136,13 +136,13 @@ foreach (['close,pause' => [], 'pause' => ['peek' => 1], 'abort,pause' => []] as
 // Refusals.
 [$finish] = $site->pause($id = $site->visit(), 'add,pause');
 $reply = $site->get($id, 'add', options(wait: 0.05, failOpen: true));
-contains(BUSY . ': other requests held it for 0.05 s', $reply->body, 'a wait runs out, even with failOpen');
+contains(BUSY . ': it was still locked by another request after 0.05 s', $reply->body, 'a wait runs out, even with failOpen');
 same(null, $reply->cookie, 'and keeps the cookie');
 contains('maxWaiters is 0', $site->get($id, 'add', options(maxWaiters: 0))->body, 'nobody may wait');
 $waiters = array_map(fn () => $site->send($id, 'add', options(maxWaiters: 3)), range(1, 3));
 $permits = fn () => count($client->inspect(session_lock($id) . ':waiters:3')['holders'] ?? []);
 wait_until(fn () => $permits() === 3, 'three wait', 60.0);
-contains(BUSY . ': it is in use, and maxWaiters is 3', $site->get($id, 'add', options(maxWaiters: 3))->body, 'a 4th');
+contains(BUSY . ': it is locked by another request, and no more requests may wait because maxWaiters is 3', $site->get($id, 'add', options(maxWaiters: 3))->body, 'a 4th');
 $finish();
 array_map($site->reply(...), $waiters);
 same('5', $site->get($id, '')->body, 'those who waited are served');
@@ -154,7 +154,7 @@ $quorum = new RedisLock\Client([$store->dsn(), $locks->dsn(), shared_dsn()]);
 $limited = fn () => new RedisLock\Session\LockingHandler(client: $quorum, maxWaiters: 1);
 throws(ValueError::class, $limited, 'a quorum cannot count waiters', 'maxWaiters', 'quorum');
 $twice = fn () => new RedisLock\Session\LockingHandler(new RedisLock\Session\LockingHandler(client: $client));
-throws(LogicException::class, $twice, 'two decorators', 'would wait for itself');
+throws(LogicException::class, $twice, 'two decorators', 'would wait for its own lock');
 
 // A lock that is deleted, as by eviction.
 [$finish] = $site->pause($id, 'add,pause');
@@ -264,7 +264,7 @@ check(preg_match('/^RedisLock.(Connection|Uncertain)Exception/', $reply->body) =
 same(null, $reply->cookie, 'the user keeps the cookie');
 $patient = ['ini' => ['redislock.retry_for' => '3600']] + options(wait: 3600.0, failOpen: true);
 same('3', $site->get($id, 'add', $patient)->body, 'with failOpen the session starts, and does not wait for Redis');
-contains('goes on without a session lock', $site->errors(), 'which is logged');
+contains('continues without a session lock', $site->errors(), 'which is logged');
 [$finish] = $site->pause($id, 'pause', $patient);
 $site->get($id, 'add', $patient);
 same(['3', '4'], [$finish()->body, $site->get($id, '', $patient)->body], 'a reader without a lock undoes no update');

@@ -49,7 +49,7 @@ foreach ($deployments as $deployment => $dsn) {
 		$site->query = ['options' => json_encode($settings)];
 		$what = "$deployment, {$site->query['options']}";
 		if ($deployment === 'quorum' && (($settings['ttl'] ?? 0) > 120 || ($settings['maxWaiters'] ?? 0) > 0)) {
-			contains('ValueError: A session lock cannot have', $get(null, 'add')->body, "$what: refused at once");
+			contains("ValueError: The session lock's ", $get(null, 'add')->body, "$what: refused at once");
 			$site->errors();
 			continue;
 		}

@@ -66,8 +66,9 @@ final class RedisDsn
 		}
 		if ($more !== [] && $sentinel === null && !filter_var($options['cluster'] ?? $options['redis_cluster'] ?? false, FILTER_VALIDATE_BOOL)) {
 			throw new InvalidArgumentException(
-				'The DSN of a lock has several hosts, and does not say what they are: add redis_cluster=1 for nodes of a cluster, or '
-					. 'redis_sentinel=NAME for sentinels. For a quorum write several DSNs: redislock://a,redislock://b,redislock://c.',
+				'The lock DSN has several hosts, so it must specify their role: add redis_cluster=1 for a cluster, or '
+					. 'redis_sentinel=NAME for Sentinel. For a quorum, '
+					. 'list several DSNs: redislock://a,redislock://b,redislock://c.',
 			);
 		}
 
@@ -130,7 +131,7 @@ final class RedisDsn
 				continue;
 			}
 			$options[self::TLS_OPTIONS[$name] ?? throw new InvalidArgumentException(sprintf(
-				'A lock has no option ssl[%s]. There are: ssl[%s].',
+				'The DSN option ssl[%s] is not supported. The supported options are: ssl[%s].',
 				$name,
 				implode('], ssl[', array_keys(self::TLS_OPTIONS)),
 			))] = $name === 'verify_peer' ? self::flag($value) : $value;

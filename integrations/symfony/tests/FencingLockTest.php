@@ -59,17 +59,17 @@ final class FencingLockTest extends TestCase
 		$this->assertStringContainsString('acquire it first', $refresh($lock));
 		$this->assertTrue($lock->acquire());
 		Eventually::true('the lease ends', fn () => !$this->client->inspect($this->name())['held']);
-		$this->assertStringContainsString('has expired, or was released by force. Nobody holds it now', $refresh($lock));
+		$this->assertStringContainsString('has expired, or was released by force. It is now free', $refresh($lock));
 
 		$this->assertTrue($lock->acquire());
 		$other = $this->lock();
 		$this->assertTrue($other->acquire(true), 'by the end of the lease');
-		$this->assertStringContainsString('somebody else holds it now', $refresh($lock));
+		$this->assertStringContainsString('another owner holds it now', $refresh($lock));
 
 		// The same for a key that was handed over.
 		$key = unserialize(serialize($other->key()));
 		$this->client->forceRelease($this->name());
-		$this->assertStringContainsString('Nobody holds it now', $refresh($this->factory->createLockFromKey($key)));
+		$this->assertStringContainsString('It is now free', $refresh($this->factory->createLockFromKey($key)));
 	}
 
 	/** acquire(true) waits as long as it takes. A bool that became a number would be one second. */
@@ -88,7 +88,7 @@ final class FencingLockTest extends TestCase
 	public function testANumberIsNoAnswerToWhetherToWait(): void
 	{
 		$this->expectException(\TypeError::class);
-		$this->expectExceptionMessage('To wait for some seconds, call acquireWithin()');
+		$this->expectExceptionMessage('To wait for a limited time, call acquireWithin()');
 		// As from a file without strict_types.
 		call_user_func($this->lock()->acquire(...), 5);
 	}

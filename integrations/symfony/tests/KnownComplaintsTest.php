@@ -175,7 +175,7 @@ final class KnownComplaintsTest extends TestCase
 		$store->setLogger($log);
 		(new LockFactory($store))->createLock($this->name())->release();
 		$this->assertTrue($owner->isAcquired());
-		$this->assertNotNull($log->first('is not released: this key does not hold it'));
+		$this->assertNotNull($log->first('was not released: this key does not hold it'));
 	}
 
 	/** #57970: what helps is to hand the Key over; then the other process can release it. */

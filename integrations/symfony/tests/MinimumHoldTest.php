@@ -36,8 +36,8 @@ final class MinimumHoldTest extends TestCase
 		}
 		$this->assertSame(['failed', 'first'], array_column($app->rows("WHERE what = 'begin'"), 'label'));
 		$app->dispatch(new PlainJob('a', 'kept'), [new LockStamp('a')]);
-		$app->waitForLog('sent back');
-		foreach (['dropped', 'sent back'] as $line) {
+		$app->waitForLog('was requeued');
+		foreach (['dropped', 'was requeued'] as $line) {
 			$this->assertMatchesRegularExpression(
 				"/PlainJob \d+ \(pid $worker->pid on \S+, since \S+, finished: minimum hold\)/",
 				$app->log($line)[0]['message'],

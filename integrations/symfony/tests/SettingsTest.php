@@ -128,7 +128,7 @@ final class SettingsTest extends TestCase
 		putenv('TEST_LEASE=30sec');
 		putenv('TEST_DELAY=5m');
 		$report = $doctor();
-		foreach (['redislock failed', 'redislock.task_lease must be', 'min_delay to', 'TTL of the lock'] as $words) {
+		foreach (['redislock failed', 'redislock.task_lease must be', 'min_delay and', 'TTL of the lock'] as $words) {
 			$this->assertStringContainsString($words, $report);
 		}
 

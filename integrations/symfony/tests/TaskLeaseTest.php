@@ -110,7 +110,7 @@ final class TaskLeaseTest extends TestCase
 
 	public function testAnInvalidLease(): void
 	{
-		$this->expectExceptionMessage('task_lease is 1 second or more, or null. Got 0.0.');
+		$this->expectExceptionMessage('task_lease must be at least 1 second, or null. Got 0.0.');
 		new LockStore(Redis::shared()->client(), taskLease: 0.0);
 	}
 

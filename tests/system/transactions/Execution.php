@@ -393,7 +393,7 @@ final class Execution
 			$this->excuse(Excuse::OldSnapshot);
 		}
 		$isReadOnly = str_contains($text, '[25006]');
-		$hasNoClaim = ($this->hasSwitchedSchema && ($isReadOnly || str_contains($text, 'has lost the claim')))
+		$hasNoClaim = ($this->hasSwitchedSchema && ($isReadOnly || str_contains($text, 'recorded is missing')))
 			|| (($this->isInCallersTransaction || $this->hasTriedToWrite) && $isReadOnly);
 		if ($this->usesRedisLock && $hasNoClaim) {
 			$this->excuse(Excuse::NoClaim);

@@ -31,7 +31,7 @@ final class CacheCheck
 			if ($sharing !== []) {
 				$hints[] = self::hint(
 					'cache-shares-database',
-					sprintf('cache:clear of the store "%s" deletes the locks of "%s": ', key($sharing), $name)
+					sprintf('running cache:clear on the store "%s" deletes the locks of "%s": ', key($sharing), $name)
 						. 'they share a Redis database',
 					'in config/cache.php, set lock_connection to a connection with another database or server',
 				);

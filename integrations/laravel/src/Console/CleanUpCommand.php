@@ -12,10 +12,10 @@ use RedisLock\Pdo\CleanUp;
 final class CleanUpCommand extends Command
 {
 	protected $signature = 'redislock:clean-up
-		{--connection=* : A database connection; default: redislock.fence_connections}
-		{--days=62 : Keep the rows used in so many days}';
+		{--connection=* : The database connection to clean up (default: those in redislock.fence_connections)}
+		{--days=62 : Keep the rows that were written within this many days}';
 
-	protected $description = 'Delete the fence rows of locks that are no longer used, and old ids of once()';
+	protected $description = 'Delete old fencing tokens and once() IDs. Work whose ID has been deleted can run again';
 
 	public function handle(): int
 	{

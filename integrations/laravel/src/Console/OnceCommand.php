@@ -16,12 +16,12 @@ use Symfony\Component\Console\Output\OutputInterface;
 final class OnceCommand extends Command
 {
 	protected $signature = 'redislock:once
-		{id : The id, as given to once()}
-		{--resolve : Clear its mark, and keep the id}
-		{--forget : Delete the id, so that its callback runs again}
-		{--force : Do not ask first}
-		{--connection= : The database connection of once(), unless it is the default one}
-		{--store= : With fence_by_prefix: the cache store of the job, unless it is the default one}';
+		{id : The ID that was passed to once()}
+		{--resolve : Clear the "unfinished" flag, and keep the ID}
+		{--forget : Delete the ID, so that its callback can run again}
+		{--force : Do not ask for confirmation}
+		{--connection= : The database connection that once() used, if not the default one}
+		{--store= : The cache store that the job used, if not the default one (only needed with fence_by_prefix)}';
 
 	protected $description = IdCommand::DESCRIPTION;
 

@@ -67,8 +67,10 @@ final class WorkerProcess
 			app()->instance('redislock.old-mailers.' . $lock, clone $mail);
 			$mail->forgetMailers();
 		}
-		Log::warning("$job lost the lock \"$lock\" and reached no checkpoint in time, so it was interrupted. "
-			. 'This worker exits, because the interruption may have left a library in a broken state');
+		Log::warning(
+			"$job lost the lock \"$lock\" and reached no checkpoint (such as a query) in time, so it was interrupted. "
+				. 'This worker exits, because the interruption may have left a library in a broken state',
+		);
 	}
 
 	private function end(): void

@@ -13,7 +13,7 @@ use ValueError;
  */
 final class IdCommand
 {
-	public const DESCRIPTION = 'Show an id of once(), clear its mark, or delete it';
+	public const DESCRIPTION = 'Show the status of a once() ID, clear its "unfinished" flag, or delete it';
 
 	private const SUCCESS = 0;
 
@@ -21,9 +21,10 @@ final class IdCommand
 
 	private const INVALID = 2;
 
-	private const RESOLVE = 'Clear the mark? Later calls then skip the callback, and missing work stays undone.';
+	private const RESOLVE = 'Clear the "unfinished" flag? Later calls will skip the callback, '
+		. 'so you must complete any missing work yourself.';
 
-	private const FORGET = 'Delete the id? The next call then runs the callback again, and repeats its writes.';
+	private const FORGET = 'Delete the ID? The next call then runs the callback again, and repeats its writes.';
 
 	/**
 	 * @param Closure(string): mixed $print writes a line without interpreting any markup
@@ -42,7 +43,7 @@ final class IdCommand
 	public function run(string $id, bool $resolve, bool $forget): int
 	{
 		if ($resolve && $forget) {
-			return $this->end(self::INVALID, 'Give --resolve or --forget, not both.');
+			return $this->end(self::INVALID, 'Use either --resolve or --forget, not both.');
 		}
 		try {
 			$row = new IdRow($id, null, $this->prefix);
@@ -55,24 +56,27 @@ final class IdCommand
 			return self::SUCCESS;
 		}
 		if ($recorded === null) {
-			return $this->end(self::REFUSED, 'Nothing was changed. Check the id, the connection and the tenant.');
+			return $this->end(self::REFUSED, 'Nothing was changed. Check the ID, the --connection option and, '
+				. 'if you have tenants, the current tenant.');
 		}
 		if ($resolve && $recorded->cause() === null) {
 			return self::SUCCESS;
 		}
 		if (!($this->confirm)($resolve ? self::RESOLVE : self::FORGET)) {
-			return $this->end(self::REFUSED, 'Nothing was changed. Answer yes, or give --force.');
+			return $this->end(self::REFUSED, 'Nothing was changed. To proceed, answer yes or pass --force.');
 		}
 		$isDone = $resolve ? $row->resolve($this->raw, $recorded) : $row->forget($this->raw, $recorded);
 		if (!$isDone) {
-			return $this->end(self::REFUSED, 'Another process has changed the id meanwhile. Run the command again.');
+			return $this->end(self::REFUSED, 'Nothing was changed, because another process modified this ID in the '
+				. 'meantime. Run the command again.');
 		}
-		return $this->end(self::SUCCESS, $resolve ? 'The mark is cleared, and the id stays.' : 'The id is deleted.');
+		return $this->end(self::SUCCESS, $resolve ? 'The flag was cleared. The ID is now '
+			. 'recorded as complete.' : 'The ID was deleted.');
 	}
 
 	private function show(string $id, ?RecordedId $recorded): void
 	{
-		$subject = 'The id ' . IdText::quoted($id);
+		$subject = 'The ID ' . IdText::quoted($id);
 		$place = 'on the connection ' . IdText::quoted($this->connection)
 			. ($this->prefix === null ? '' : ' with the prefix ' . IdText::quoted($this->prefix));
 		if ($recorded === null) {
@@ -80,8 +84,9 @@ final class IdCommand
 			return;
 		}
 		$since = gmdate('Y-m-d H:i:s', intdiv($recorded->time, 1_000_000));
-		($this->print)("$subject is recorded $place, since $since UTC. The callback's writes are committed.");
-		($this->print)($recorded->cause() === null ? 'It has no mark.' : "It is marked: {$recorded->cause()}.");
+		($this->print)("$subject is recorded $place (since $since UTC). The callback's writes are committed.");
+		($this->print)($recorded->cause() === null ? 'It is not flagged as unfinished.' : 'It is flagged '
+			. "as unfinished: {$recorded->cause()}.");
 	}
 
 	private function end(int $status, string $line): int

@@ -21,7 +21,8 @@ final class Backoff
 	{
 		if (!($minDelay >= 0.0 && $maxDelay >= $minDelay && $maxDelay <= 86400.0)) {
 			throw new InvalidArgumentException(sprintf(
-				'A message with a busy lock comes back after min_delay to max_delay seconds, 0 to 86400. Got %s to %s.',
+				'min_delay and max_delay must be between 0 and 86400 seconds, and min_delay must not exceed max_delay. '
+					. 'Got %s and %s.',
 				$minDelay,
 				$maxDelay,
 			));

@@ -31,7 +31,7 @@ final class Requirement
 			$this->fenceWrites = true;
 		}
 		if ($name === '') {
-			throw new LogicException('The name of a lock is not empty.');
+			throw new LogicException('The lock name must not be empty.');
 		}
 		if (!Capabilities::hasLocks()) {
 			// Sending a message takes no lock. The worker needs the extension, and it checks the limits.
@@ -48,7 +48,7 @@ final class Requirement
 		}
 		if (!($renewFor === 0.0 || $renewFor >= $ttl && $renewFor <= RedisLock::MAX_TTL)) {
 			throw new LogicException(sprintf(
-				'The lock "%s" is renewed for %s seconds: it must be 0, or its TTL to %d seconds.',
+				'The renewFor of the lock "%s" is %s: it must be 0, or between the TTL and %d seconds.',
 				$name,
 				$renewFor,
 				RedisLock::MAX_TTL,

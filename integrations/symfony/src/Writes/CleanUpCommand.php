@@ -11,7 +11,10 @@ use Symfony\Component\Console\Input\InputOption;
 use Symfony\Component\Console\Output\OutputInterface;
 
 /** @internal */
-#[AsCommand('redislock:clean-up', 'Delete the fence rows of locks that are no longer used')]
+#[AsCommand(
+	'redislock:clean-up',
+	'Delete old fencing tokens and once() IDs. Work whose ID has been deleted can run again',
+)]
 final class CleanUpCommand extends Command
 {
 	public function __construct(private readonly Databases $databases)
@@ -22,8 +25,19 @@ final class CleanUpCommand extends Command
 	protected function configure(): void
 	{
 		$list = InputOption::VALUE_REQUIRED | InputOption::VALUE_IS_ARRAY;
-		$this->addOption('connection', null, $list, 'A Doctrine connection; default: redislock.fence_connections');
-		$this->addOption('days', null, InputOption::VALUE_REQUIRED, 'Keep the rows used in so many days', '62');
+		$this->addOption(
+			'connection',
+			null,
+			$list,
+			'The Doctrine connection to clean up (default: those in redislock.fence_connections)',
+		);
+		$this->addOption(
+			'days',
+			null,
+			InputOption::VALUE_REQUIRED,
+			'Keep the rows that were written within this many days',
+			'62',
+		);
 	}
 
 	protected function execute(InputInterface $input, OutputInterface $output): int

@@ -25,11 +25,11 @@ final class OnceCommand extends Command
 
 	protected function configure(): void
 	{
-		$this->addArgument('id', InputArgument::REQUIRED, 'The id, as given to once()');
-		$this->addOption('resolve', description: 'Clear its mark, and keep the id');
-		$this->addOption('forget', description: 'Delete the id, so that its callback runs again');
-		$this->addOption('force', description: 'Do not ask first');
-		$connection = 'The Doctrine connection of once(), unless it is the default one';
+		$this->addArgument('id', InputArgument::REQUIRED, 'The ID that was passed to once()');
+		$this->addOption('resolve', description: 'Clear the "unfinished" flag, and keep the ID');
+		$this->addOption('forget', description: 'Delete the ID, so that its callback can run again');
+		$this->addOption('force', description: 'Do not ask for confirmation');
+		$connection = 'The Doctrine connection that once() used, if not the default one';
 		$this->addOption('connection', null, InputOption::VALUE_REQUIRED, $connection);
 	}
 

@@ -76,7 +76,7 @@ final class HarmTest extends FenceTestCase
 			[$db->fetchOne('SELECT 1'), $shop->overtake(), $db->delete('counters', ['id' => 1])];
 		$message = $this->failureOf(static fn () => $shop->handle($late))->getMessage();
 		[$newer] = $shop->column('SELECT fence FROM redislock_fences');
-		$this->assertStringContainsString("$newer has been seen", $message);
+		$this->assertStringContainsString("has recorded fencing token $newer,", $message);
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]

@@ -39,7 +39,7 @@ final class OnceCommandTest extends WebhookTestCase
 		$this->assertInstanceOf(UnfinishedException::class, $this->failureOf($loop));
 
 		$this->assertStringMatchesFormat(
-			'The id "<info>\'\"\u001b\u0000%s" is recorded on the connection "default"%aafter-commit work threw%a',
+			'The ID "<info>\'\"\u001b\u0000%s" is recorded on the connection "default"%aafter-commit work threw%a',
 			$this->command(0, $id, ['--resolve' => true, '--force' => true]),
 		);
 		$this->assertSame([['handled'], false, 750], [$this->consume($handler), $webhook(), $this->cents()]);

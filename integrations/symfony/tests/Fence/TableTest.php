@@ -84,7 +84,7 @@ final class TableTest extends FenceTestCase
 		$this->assertSame("default: 1 deleted\n", $shop->console('redislock:clean-up --days=5 --connection=default'));
 		$this->assertRefused(static fn () => self::store($shop, 'old', 100));
 		$shop->other->rollBack();
-		foreach (['--days=0' => '--days is a whole number', '--connection=typo' => '"typo"'] as $option => $message) {
+		foreach (['--days=0' => '--days must be a whole', '--connection=typo' => '"typo"'] as $option => $message) {
 			$problem = $this->failureOf(static fn () => $shop->console("redislock:clean-up $option"));
 			$this->assertStringContainsString($message, $problem->getMessage());
 		}
@@ -95,8 +95,8 @@ final class TableTest extends FenceTestCase
 		$shop = $this->shop('sqlite', self::LISTED);
 		$this->assertStringNotContainsString('database default', self::doctor($shop));
 		self::store($shop, 'a', -10);
-		$this->assertStringContainsString('the fence of "a" lies in the future', self::doctor($shop));
+		$this->assertStringContainsString('the fencing token recorded for "a" lies in the future', self::doctor($shop));
 		$shop->dropTables('redislock_fences');
-		$this->assertStringContainsString('there is no redislock_fences', self::doctor($shop));
+		$this->assertStringContainsString('redislock_fences was not found', self::doctor($shop));
 	}
 }

@@ -51,7 +51,7 @@ final class RabbitMqTest extends TransportTestCase
 		$other = $this->hold('a');
 		$this->send('a', 'direct', 'plain', false, false);
 		$this->work('direct', fn (): bool => $this->failed() === 1);
-		$this->work('failed', fn (): bool => $this->logged('sent back', 1) >= 3);
+		$this->work('failed', fn (): bool => $this->logged('was requeued', 1) >= 3);
 		$this->assertSame(1, $this->failed());
 		$other->release();
 		$this->work('failed', fn (): bool => $this->app->notes() === ['a']);

@@ -94,7 +94,7 @@ abstract class TransportTestCase extends FenceTestCase
 			$this->work($transport, fn (): bool => $this->failed() === 3);
 		} elseif ($isQueued && $state === 'held') {
 			// More often than there are retries.
-			$this->work($transport, fn (): bool => $this->logged('(no. {count})', 3) === 3);
+			$this->work($transport, fn (): bool => $this->logged('(requeue {count})', 3) === 3);
 		}
 		$twice = ['a', 'a', 'b', 'b', 'c', 'c'];
 		if ($state === 'held') {

@@ -36,7 +36,7 @@ final class Probe extends AbstractLogger
 
 	public function log($level, string|Stringable $message, array $context = []): void
 	{
-		if (str_contains("$message", 'waking has failed')) {
+		if (str_contains("$message", 'could not make a requeued message available')) {
 			$this->warnings[] = $context['problem'];
 		}
 		if (!isset($context['sql'])) {

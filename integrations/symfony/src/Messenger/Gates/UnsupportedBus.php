@@ -24,8 +24,8 @@ final class UnsupportedBus implements MessageBusInterface
 		$envelope = Envelope::wrap($message, $stamps);
 		if ($this->requirements->of($envelope) !== null) {
 			throw new LogicException($envelope->getMessage()::class . ' needs a lock, but redislock/symfony cannot add '
-				. 'its middleware to this bus. Configure the bus in framework.messenger.buses; if you have, this '
-				. 'version of Symfony needs a newer redislock/symfony.');
+				. 'its middleware to this bus. Configure the bus in framework.messenger.buses. If it is already there, '
+				. 'this version of Symfony needs a newer redislock/symfony.');
 		}
 		return $this->bus->dispatch($message, $stamps);
 	}
