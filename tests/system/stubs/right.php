@@ -240,3 +240,100 @@ function limits(): float
 {
 	return min(max(1.5, RedisLock::MIN_TTL), RedisLock::MAX_TTL, RedisLock::MAX_WAIT) + (float) RedisLock::MAX_NAME_LENGTH;
 }
+
+/** @throws JsonException */
+function decode(): mixed
+{
+	return json_decode(store(1), flags: JSON_THROW_ON_ERROR);
+}
+
+/** PHPStan takes the tags of a method for all that it throws, and calls any other catch block dead. These are live. */
+function exceptionsOfCallbacks(
+	RedisLock $lock,
+	RedisLock\Semaphore $semaphore,
+	RedisLock\LockSet $set,
+	Mutex $mutex,
+	RedisLock\ReadWriteMutex $shared,
+	RedisLock\MutexSet $many,
+): void {
+	try {
+		$lock->synchronized(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$lock->guard(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$lock->synchronizedRead(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$semaphore->synchronized(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$semaphore->guard(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$set->synchronized(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$set->guard(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$mutex->synchronized(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$mutex->guard(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$shared->synchronized(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$shared->guard(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$shared->synchronizedRead(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$many->synchronized(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+	try {
+		$many->guard(fn (): mixed => decode());
+	} catch (JsonException) {
+	}
+}
+
+function rareExceptions(Client $client, RedisLock $lock, RedisLock\LockSet $set): void
+{
+	try {
+		$set->synchronized(fn () => 1);
+	} catch (FailureException | RedisLockError | ValueError) {
+	}
+	try {
+		$set->acquire();
+	} catch (LostException) {
+	}
+	try {
+		$lock->acquireRead();
+	} catch (LostException) {
+	}
+	try {
+		$lock->attach('token');
+	} catch (LostException) {
+	}
+	try {
+		$client->initializeQuorum();
+	} catch (FailureException) {
+	}
+}
