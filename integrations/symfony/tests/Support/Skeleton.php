@@ -38,7 +38,7 @@ final class Skeleton
 	public function load(): void
 	{
 		preg_match('~^extension=.*/redislock\.so$~m', (string) getenv('REDISLOCK_PHP_OPTIONS'), $extension);
-		$this->php('-d ' . escapeshellarg($extension[0]));
+		$this->php($extension[0]);
 	}
 
 	/** PHP does not have the extension from now on. */
@@ -50,10 +50,12 @@ final class Skeleton
 		}
 	}
 
-	/** With php.ini, because composer has needs of its own. */
-	private function php(string $options): void
+	/** Adds to php.ini, because composer has needs of its own, and `bin/console redislock` starts another PHP. */
+	private function php(string $settings): void
 	{
-		file_put_contents("$this->folder/bin/php", '#!/bin/sh' . "\nexec " . PHP_BINARY . " $options \"\$@\"\n");
+		file_put_contents("$this->folder/bin/redislock.ini", "$settings\n");
+		$folders = escapeshellarg(getenv('PHP_INI_SCAN_DIR') . ":$this->folder/bin");
+		file_put_contents("$this->folder/bin/php", "#!/bin/sh\nexport PHP_INI_SCAN_DIR=$folders\nexec " . PHP_BINARY . " \"\$@\"\n");
 		chmod("$this->folder/bin/php", 0700);
 	}
 
