@@ -46,7 +46,7 @@ function measure_renewal(int $rounds): void
 	$code = 'require ' . var_export(__DIR__ . '/holder.php', true) . '; Bench\hold(...$argument);';
 	$rows = [[
 		'three masters', 'locks', 'lost', 'round trips per 1,000 renewals',
-		'CPU to acquire', "CPU to hold $seconds s", 'memory',
+		'CPU to acquire', "CPU to hold for $seconds s", 'memory',
 	]];
 	foreach (['cluster' => '', 'cluster, `replicas=1`' => '?replicas=1'] as $name => $query) {
 		foreach ($rounds > 1 ? [1000, 10_000] : [1000] as $count) {

@@ -15,9 +15,9 @@ final class Headlines
 		$ms = static fn (float $seconds): string => number_format($seconds * 1e3, $seconds < 0.01 ? 1 : 0) . ' ms';
 		$text = <<<TEXT
 
-			- With Redis 1 ms away, an acquire and release takes {$ms($lock['redislock'])}, fencing token included.
-			  A plain `SET NX` lock takes {$ms($lock['phpredis by hand'])}.
-			- On loopback, a released lock reaches the next waiter in {$ms($handOver['redislock'])}.
+			- With Redis 1 ms away, acquiring and releasing a lock takes {$ms($lock['redislock'])},
+			  including its fencing token. A plain `SET NX` lock takes {$ms($lock['phpredis by hand'])}.
+			- With a local Redis, a released lock reaches the next waiter in {$ms($handOver['redislock'])}.
 			  Laravel's lock needs {$ms($handOver['Laravel, waiting'])}, and Symfony's {$ms($handOver['Symfony'])}.
 
 

@@ -63,7 +63,7 @@ function measure_queue_growth(): void
 		}
 	}
 	printf(
-		"\nA turn with 5,000 waiters takes Redis %.2f times as long as with 500.\n",
+		"\nWith 5,000 waiters, a handoff takes Redis %.2f times as long as with 500.\n",
 		percentile($times[5000]) / percentile($times[500]),
 	);
 }

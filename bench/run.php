@@ -238,13 +238,13 @@ function measure_cycle(): void
 		$server->client('names:')->lock("job-$i")->acquire();
 	}
 	wait_until(static fn () => $redis->must('EXISTS', 'names:job-9999') === 0, 'the last one is free');
-	printf("\nA name that nobody holds takes %d bytes of Redis.\n", ((int) $redis->info('memory')['used_memory'] - $before) / 10_000);
+	printf("\nAfter its release, a lock still uses %d bytes of Redis memory.\n", ((int) $redis->info('memory')['used_memory'] - $before) / 10_000);
 }
 
 function measure_waiting(): void
 {
 	$server = RedisServer::start(['maxclients' => '2000']);
-	$rows = [['who waits', 'hand-over, median', 'longest', 'served in a second, 10 waiting', '200 waiting']];
+	$rows = [['who waits', 'handoff, median', 'longest', 'served in a second, 10 waiting', '200 waiting']];
 	foreach ([...OPTIONS['ours'], ...(OPTIONS['peers'] ? ['Laravel, waiting', 'Symfony'] : [])] as $library) {
 		$workers = [];
 		// @return how long it took from the release to the last of them

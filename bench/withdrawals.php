@@ -76,8 +76,9 @@ $machine = machine($rounds);
 $laravel = measure('laravel', $rounds, $withdrawals);
 $table = table(array_merge_recursive($laravel, measure('symfony', $rounds, $withdrawals)));
 $headline = sprintf(
-	"Under faults, %s withdrawals of one cent took %s cents under Laravel's `WithoutOverlapping`, "
-		. 'and %s under `Fenced`.',
+	"One benchmark queues %s withdrawals of one cent while it kills and pauses workers, deletes locks and\n"
+		. 'dispatches duplicates. With only `WithoutOverlapping`, lost and duplicated writes led to a total of %s '
+		. "cents.\nWith `Fenced::writes()` and `once()`, the total was %s cents.",
 	number_format($withdrawals),
 	...$laravel['cents taken under faults'],
 );

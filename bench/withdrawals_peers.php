@@ -122,7 +122,8 @@ foreach (array_keys(PEERS) as $form) {
 	$rows['flushed commits, for each job'][] = sprintf('%.1f', $flushes);
 }
 $headline = vsprintf(
-	'%s short jobs on three accounts took %s with a row lock, %s with a hand-written lock, and %s with `Fenced`.',
+	"Fencing costs an extra commit. Running %s short jobs on three accounts took %s with a row lock,\n"
+		. '%s with `WithoutOverlapping` and a duplicate check, and %s with `Fenced`.',
 	[number_format($withdrawals), ...$rows['time on 3 accounts']],
 );
 publish('peers', table($rows) . "\n$machine. $distance", $headline);

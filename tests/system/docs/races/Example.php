@@ -7,7 +7,7 @@ namespace RedisLock\Tests\Races;
 use Closure;
 use LogicException;
 
-/** The first PHP block of a page, or a program, with what it promises about its data. */
+/** A page's first PHP block that uses a database, or a program, with what it promises about its data. */
 final class Example
 {
 	/** The statements that create and fill its tables. They run once, before the workers. */
@@ -54,6 +54,7 @@ final class Example
 		if (str_ends_with($path, '.php')) {
 			return file_get_contents($path);
 		}
-		return current(array_filter(blocks_of($path), fn ($block) => $block->language === 'php'))->code;
+		$usesDatabase = fn ($block) => $block->language === 'php' && preg_match('/\$(db|pdo)\b/', $block->code);
+		return current(array_filter(blocks_of($path), $usesDatabase))->code;
 	}
 }
