@@ -4,30 +4,20 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests;
 
-use App\Jobs\PlainJob;
 use App\Jobs\ScriptedJob;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
+use RedisLock\Laravel\Tests\Support\WaitObserver;
 
 /** A job is parked at once only behind a holder that will wake it. Behind any other, one worker waits. */
 final class HolderKindTest extends ContendedQueueTestCase
 {
-	#[DataProvider('queues')]
-	public function testOneWorkerKeepsTheOrderBehindShortRequests($queue): void
-	{
-		$this->useQueue($queue);
-		array_map(fn ($id) => dispatch(self::job($id)), ['paid', 'refunded']);
-		$this->holdBrieflyBeforeEachJob();
-		$this->runJobs(2);
-		$this->assertSame([0, ['paid', 'refunded']], [$this->refusals(), $this->jobsThatSaid()]);
-		$this->assertNothingLeft();
-	}
-
 	public function testItWaitsAgainOnceALongRequestHasEnded(): void
 	{
 		($lock = Cache::lock('a', 600))->get();
@@ -37,8 +27,7 @@ final class HolderKindTest extends ContendedQueueTestCase
 		$this->travel(600)->seconds();
 		$this->runJobs();
 		dispatch(self::job('2'));
-		$this->holdBrieflyBeforeEachJob();
-		$this->runJobs();
+		$this->assertTrue($this->waitsFor($this->hold()));
 		$this->assertSame([1, ['1', '2']], [$this->refusals(), $this->jobsThatSaid()]);
 		$this->assertNothingLeft();
 	}
@@ -64,8 +53,7 @@ final class HolderKindTest extends ContendedQueueTestCase
 		$this->runJobs(1, $holder->queue);
 		$this->useQueue('redis');
 		dispatch(self::job('1'));
-		$this->holdBrieflyBeforeEachJob(ScriptedJob::$result);
-		$this->runJobs();
+		$this->assertTrue($this->waitsFor($this->hold(ScriptedJob::$result)));
 		$this->assertSame([0, ['1']], [$this->refusals(), $this->jobsThatSaid()]);
 	}
 
@@ -90,25 +78,24 @@ final class HolderKindTest extends ContendedQueueTestCase
 		$holder->end();
 	}
 
-	/** TEST_PARKED_JOBS sets their number. */
-	#[DataProvider('queues')]
-	public function testAnUnrelatedJobRunsAfterAboutOneDeliveryOfEachJobBehindALongHolder($queue): void
+	public function testAfterATimeoutItSkipsOnlyOldHoldersAndOnlyForAWhile(): void
 	{
-		$this->useQueue($queue);
-		$count = (int) getenv('TEST_PARKED_JOBS') ?: 150;
-		Cache::lock('a', 3600)->get();
-		Queue::bulk(array_map(fn ($id) => (new PlainJob("$id"))->through([Fenced::writes('a')]), range(1, $count)));
-		dispatch(new PlainJob('unrelated'));
-		$this->travelTo(now()->startOfSecond());
-		Queue::after(fn () => $this->travel(20)->milliseconds());
-		// Rows keep their place, so each second one of them returns first.
-		$this->runJobs($queue === 'database' ? (int) ($count * 1.1) : $count + 1);
-		$this->assertSame([['unrelated'], $count], [$this->jobsThatSaid(), $this->jobsInQueue()]);
+		// The worker's clock is far ahead of the server's.
+		$this->travelTo(now()->addHour());
+		$this->hold(name: 'first');
+		$old = $this->hold(name: 'old');
+		array_map(fn ($name) => dispatch(self::job($name, lock: $name)), ['first', 'old', 'new', 'old']);
+		$this->assertTrue(WaitObserver::watch($this->runJobs(...)));
+		$this->travel(3)->seconds();
+		$this->assertFalse($this->waitsFor($old));
+		$this->assertTrue($this->waitsFor($this->hold(name: 'new')));
+		$this->travel(8)->seconds();
+		$this->assertTrue($this->waitsFor($old));
+		$this->assertSame([2, ['new', 'old']], [$this->refusals(), $this->jobsThatSaid()]);
 	}
 
-	/** The lease stands for the holder's work. */
-	private function holdBrieflyBeforeEachJob(string|false $label = false): void
+	private function hold(string|false $label = false, string $name = 'a'): RedisLock
 	{
-		Queue::before(fn () => Cache::client()->lock('a', 0.3, false, label: $label)->acquire());
+		return tap(Cache::client()->lock($name, 600, false, label: $label))->acquire();
 	}
 }

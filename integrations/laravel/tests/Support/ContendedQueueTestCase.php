@@ -9,6 +9,7 @@ use App\Jobs\ScriptedJob;
 use Illuminate\Queue\WorkerOptions;
 use Illuminate\Support\Facades\DB;
 use Quorum;
+use RedisLock;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Pdo\Schema;
 
@@ -51,6 +52,13 @@ abstract class ContendedQueueTestCase extends QueueTestCase
 		for (; $count > 0; $count--) {
 			app('queue.worker')->runNextJob($this->queue, $queue ?? $this->id, new WorkerOptions(sleep: 0));
 		}
+	}
+
+	/** Runs one job, and returns whether it began a full wait for its lock. If so, the holder releases the lock. */
+	protected function waitsFor(RedisLock $holder): bool
+	{
+		$this->assertTrue($holder->isHeld());
+		return WaitObserver::watch($this->runJobs(...), $holder->release(...));
 	}
 
 	/** The jobs that have said that word since the last call, in order. */

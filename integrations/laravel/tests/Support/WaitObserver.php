@@ -1,0 +1,51 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests\Support;
+
+use Closure;
+use RedisLock;
+use RedisLock\Scheduler;
+
+/**
+ * Notices when this process begins a full wait for a lock, as opposed to the 20 ms that precede parking. It goes by the
+ * argument of acquire(), so the speed of the machine does not matter.
+ */
+final class WaitObserver implements Scheduler
+{
+	private bool $hasWaited = false;
+
+	private function __construct(private readonly ?Closure $onWait)
+	{
+	}
+
+	/**
+	 * @param Closure|null $onWait runs during the first full wait, for example to release the lock
+	 * @return bool whether the work began a full wait
+	 */
+	public static function watch(Closure $work, ?Closure $onWait = null): bool
+	{
+		RedisLock::setScheduler($observer = new self($onWait));
+		try {
+			$work();
+		} finally {
+			RedisLock::setScheduler(null);
+		}
+		return $observer->hasWaited;
+	}
+
+	public function wait(int $id, array $read, array $write, float $seconds): bool
+	{
+		$call = debug_backtrace(0, 2)[1];
+		if (!$this->hasWaited && $call['function'] === 'acquire' && ($call['args'][0] ?? 0) >= 1) {
+			$this->hasWaited = true;
+			$this->onWait?->__invoke();
+		}
+		return false;
+	}
+
+	public function wake(int $id): void
+	{
+	}
+}
