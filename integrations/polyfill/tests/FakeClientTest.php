@@ -64,6 +64,14 @@ final class FakeClientTest extends TestCase
 		check_who_renews(new FakeClient());
 	}
 
+	/** tests/php/permits/same_token.phpt runs the same checks on real locks. */
+	public function testAStaleReaderLeavesItsSuccessorAlone(): void
+	{
+		require_once __DIR__ . '/../../../tests/php/ownership/same_token.inc';
+		$this->expectOutputString('');
+		check_stale_readers(new FakeClient());
+	}
+
 	/** tests/php/holder runs the same checks on real locks. */
 	public function testMinimumHoldAndHolderDetails(): void
 	{

@@ -42,3 +42,44 @@ function check_who_renews(RedisLock\LockProvider $client): void
 	$acquired('turned');
 	same(false, $turned->renew(), 'until a successor has it');
 }
+
+/** Whatever a reader sends after it has lost its lock, a successor with the same owner token keeps its own. */
+function check_stale_readers(RedisLock\LockProvider $client): void
+{
+	$calls = [
+		'release' => fn ($lock) => $lock->release(),
+		'minimum hold' => fn ($lock) => $lock->release(minHold: 900.0),
+		'renew' => fn ($lock) => $lock->renew(900.0),
+		'upgrade' => fn ($lock) => $lock->upgrade() !== null,
+		'destructor' => fn () => false,
+	];
+	foreach ([false, 'details'] as $label) {
+		foreach ([[], ['downgrade'], ['downgrade', 'upgrade']] as $turns) {
+			foreach ($calls as $call => $send) {
+				$name = "$call $label, successor " . count($turns);
+				$stale = $client->lock($name, 600.0, label: $label);
+				$stale->acquire(token: 'web');
+				$stale->downgrade() ?? throw new RuntimeException("$name: no downgrade");
+				$client->forceRelease($name);
+				$next = $client->lock($name, 60.0, label: $label);
+				$next->acquire(token: 'web');
+				foreach ($turns as $turn) {
+					$next->$turn() ?? throw new RuntimeException("$name: no $turn");
+				}
+				$worked = $send($stale);
+				unset($stale);
+				$seen = [$worked, $client->lock($name)->acquire(), $client->inspect($name)['remaining'] <= 60.0];
+				same([false, null, true], $seen, "$name: changes nothing");
+				$own = [$next->renew(), $next->release(minHold: $call === 'minimum hold' ? 60.0 : 0.0)];
+				same([true, true], $own, "$name: the successor renews and releases");
+			}
+		}
+	}
+
+	[$stale, $next] = [$client->lock('writer', 60.0), $client->lock('writer', 60.0)];
+	$stale->acquire(token: 'web');
+	$client->forceRelease('writer');
+	$next->acquire(token: 'web');
+	$next->downgrade();
+	same([null, true], [$stale->downgrade(), $next->release()], 'a stale writer does not join its successor');
+}

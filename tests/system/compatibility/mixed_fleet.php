@@ -71,6 +71,14 @@ function check_upgrade(Worker $writer, Worker $reader, string $what): void
 	same(null, $reader->ask(take('reader')), "$what: no reader beside a writer");
 	check($writer->ask('$lock->downgrade()') > 0 && $reader->ask(take('reader', 60.0)) > 0, "$what: downgraded");
 	same([true, true], [$writer->ask('$lock->release()'), $reader->ask('$lock->release()')], "$what: both leave");
+
+	$downgraded = '($lock = $client->lock("a", 100.0))->acquire(60.0, "same") && $lock->downgrade()';
+	foreach (['', ' && $lock->upgrade()'] as $then) {
+		same('same', $writer->ask("$downgraded$then ? \$lock->detach() : null"), "$what: a chosen token$then");
+		same(null, $reader->ask(take('lock')), "$what: keeps a writer out$then");
+		$attaches = '$lock->attach("same") && $lock->renew() && $lock->release()';
+		same(true, $reader->ask($attaches), "$what: and can be attached to$then");
+	}
 }
 
 /** Background renewal notices that the other version has taken over, and leaves the new holder alone. */

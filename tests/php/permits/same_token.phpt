@@ -1,0 +1,70 @@
+--TEST--
+A reader that has lost its lock leaves a successor with the same owner token alone
+--EXTENSIONS--
+redislock
+--SKIPIF--
+<?php require __DIR__ . '/../include/skipif.inc'; ?>
+--FILE--
+<?php
+
+require __DIR__ . '/../include/fault_proxy.inc';
+require __DIR__ . '/../ownership/same_token.inc';
+
+$server = RedisServer::start();
+$direct = $server->client(prefix(), timeout: 10.0);
+check_stale_readers($direct);
+
+$reader = $direct->lock('long', 60.0);
+$reader->acquire(token: 'web');
+$reader->downgrade();
+$other = $direct->lock('long', 60.0);
+same([true, true], [$other->acquireRead() > 0, $reader->renew(1000.0)], "a later reader's fence is not a successor's");
+$left = $server->connect()->must('PTTL', side_key(lock_key('long'), 'attach'));
+check($left > 900_000, 'a renewal extends the record of the downgrade');
+same([true, true], [$other->release(), $reader->upgrade() > 0], 'it upgrades when it is alone');
+same([true, true], [$other->attach($reader->detach()) > 0, $other->release()], 'and hands the lock on');
+
+$renewing = $direct->lock('renewing', 3.0, renewFor: 600.0);
+$renewing->acquire(token: 'web');
+$renewing->downgrade();
+// In one step, so that no renewal finds the lock free.
+$replace = "redis.call('SET', KEYS[1], 'web', 'PX', 600000) return redis.call('INCR', KEYS[2])";
+$server->connect()->must('EVAL', $replace, 2, lock_key('renewing'), fence_key('renewing'));
+wait_until(function () use ($renewing): bool {
+	try {
+		$renewing->assertHeld();
+		return false;
+	} catch (RedisLock\LostException) {
+		return true;
+	}
+}, 'automatic renewal notices the successor');
+
+// After a lost command or reply the object counts as a reader, whatever it holds.
+$proxy = FaultProxy::before($server);
+foreach (['upgrade', 'downgrade'] as $turn) {
+	foreach (['onCommand', 'onReply'] as $loss) {
+		foreach ([[false, 0.0], [false, 60.0], [true, 0.0], [true, 60.0]] as $case => [$isReplaced, $hold]) {
+			$name = "$turn $loss $case";
+			$lock = $proxy->client(timeout: 10.0, retryFor: 0.0)->lock($name, 60.0);
+			$lock->acquire(token: 'web');
+			if ($turn === 'upgrade') {
+				$lock->downgrade();
+			}
+			$proxy->$loss('script', 'cut', times: 0);
+			throws(RedisLock\UncertainException::class, $lock->$turn(...), $name);
+			$proxy->clear();
+			if ($isReplaced) {
+				$direct->forceRelease($name);
+				$next = $direct->lock($name, 60.0);
+				$next->acquire(token: 'web');
+				same([false, true], [$lock->release(minHold: $hold), $next->release()], "$name: spares the successor");
+			} else {
+				$seen = [$lock->renew(), $lock->release(minHold: $hold), $direct->inspect($name)['held']];
+				same([true, true, $hold > 0], $seen, "$name: renews and frees its own lock");
+			}
+		}
+	}
+}
+done();
+--EXPECT--
+97 checks passed
