@@ -291,6 +291,8 @@ static void a_lock_counts_when_a_replica_has_it(void **state)
 	assert_int_equal(release(f), RL_OK);
 	assert_sent("0 acquire lock fence | A 30000\n0 WAIT 1 850\n0 renew lock | A 30000\n0 WAIT 1 850\n"
 		"0 release lock fence wake wait | A\n");
+	/* No pause of the process can come between a script and its WAIT. */
+	assert_int_equal(wire_joined_waits, 2);
 }
 
 static void a_lock_that_no_replica_has_is_given_back(void **state)
