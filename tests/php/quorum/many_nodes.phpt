@@ -35,10 +35,11 @@ $quorum->cont(...range(0, 9));
 // 31 are the most; more are refused before anything is sent.
 $dsns = array_map(fn (int $port) => "redis://127.0.0.1:$port", range(1, 32));
 throws(ValueError::class, fn () => new RedisLock\Client($dsns), '32 nodes', '31');
+throws(ValueError::class, fn () => new RedisLock\Client([$dsns[0], ...$dsns]), 'before duplicates are looked for', 'at most 31');
 $client = new RedisLock\Client(array_slice($dsns, 0, 31));
 $thrown = throws(RedisLock\QuorumException::class, fn () => $client->lock('job')->acquire(), '31 nodes, none of which is there', 'of 31');
 check(count($thrown->errors) >= 16, 'at least a majority of them is named', count: count($thrown->errors));
 done();
 ?>
 --EXPECT--
-9 checks passed
+10 checks passed
