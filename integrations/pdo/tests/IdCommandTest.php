@@ -91,7 +91,7 @@ final class IdCommandTest extends TestCase
 		$this->connect('sqlite');
 		$this->pdo->exec("WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 100000)
 			INSERT INTO redislock_fences SELECT CAST('}:redislock:once:' || i AS BLOB), 1, -3 FROM n");
-		$this->assertStringContainsString('100000 of a sample of 100000 ids', $this->findings()[0]);
+		$this->assertStringContainsString('100000 of a sample of 100000 IDs', $this->findings()[0]);
 	}
 
 	private function connect(string $driver): void

@@ -54,7 +54,7 @@ final class SecondConnectionTest extends TestCase
 		try {
 			(new FenceGuard($server->connect()))->claim('a', 6);
 			$job->reconnect($server->connect());
-			$this->assertFails(StaleFenceException::class, '6 has', fn () => $job->run(self::READ));
+			$this->assertFails(StaleFenceException::class, 'token 6,', fn () => $job->run(self::READ));
 		} finally {
 			$first->rollBack($pdo->rollBack(...));
 		}
