@@ -82,6 +82,25 @@ static void a_turn_that_was_interrupted_can_be_given_back(void **state)
 	assert_holder("nobody");
 }
 
+/* The failed attach leaves the object counting as a reader, with the token of its earlier lock. */
+static void a_release_after_a_failed_attach_spares_the_successor(void **state)
+{
+	fixture *f = *state;
+	const rl_slice token = rl_slice_text("web");
+	rl_lock next;
+
+	assert_int_equal(acquire_chosen(f, 0, "web"), RL_OK);
+	world_pass(31 * S);
+	world_always(ANY, RL_SCRIPT_PERMIT_ACQUIRE, (world_plan) {.fate = BROKEN});
+	assert_int_equal(attach(f, "another"), RL_UNCERTAIN);
+	world_plan_nothing();
+	rl_lock_init(&next, f->client->prefix, rl_slice_text("n"), 30000, &f->error);
+	assert_int_equal(rl_lock_acquire(&next, f->client, 0, &token, &f->error), RL_OK);
+	assert_int_equal(release(f), RL_NO);
+	assert_int_equal(rl_lock_release(&next, f->client, &f->error), RL_OK);
+	rl_lock_free(&next);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -92,6 +111,7 @@ int main(void)
 		TEST(a_fence_that_is_no_number_leaves_nothing_locked),
 		TEST(the_lease_of_a_repeated_turn_counts_from_the_repeat),
 		TEST(a_turn_that_was_interrupted_can_be_given_back),
+		TEST(a_release_after_a_failed_attach_spares_the_successor),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
