@@ -36,6 +36,7 @@ unset version database
 define_part old-laravel 'releases' 'tests of laravel$'
 define_part old-others  'releases' 'tests of (symfony|pdo|session)$|public surface|mixed fleet'
 define_part install     'install'
+define_part lifecycle   'lifecycle'
 define_part demo        'demo'
 define_part bench       'bench'
 define_part zts         'matrix:no-tls matrix:zts'
