@@ -4,9 +4,9 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Loss;
 
 use Closure;
-use Illuminate\Queue\Jobs\Job;
 use RedisLock\GuardedMutex;
 use RedisLock\Laravel\LocalFence;
+use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\LostException;
 use RedisLock\Mutex;
 
@@ -76,8 +76,7 @@ final class Attempt
 	/** Whether the job has called release(), delete() or fail(). */
 	public static function isSettled(object $job): bool
 	{
-		$queued = $job->job ?? null;
-		return $queued instanceof Job && $queued->isDeletedOrReleased();
+		return (bool) MockedJob::filter($job->job ?? null)?->isDeletedOrReleased();
 	}
 
 	/** Version 1.0.0 of the extension has none, and its guard() interrupts at once. */

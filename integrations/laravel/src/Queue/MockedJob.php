@@ -1,0 +1,47 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Queue;
+
+use Closure;
+use Illuminate\Queue\Jobs\Job;
+use Mockery\Exception\BadMethodCallException;
+use Mockery\MockInterface;
+use PHPUnit\Framework\MockObject\Stub;
+
+/**
+ * An application's test can give its job a mock of the queue's job. That mock may expect only release(), which is all
+ * that WithoutOverlapping calls.
+ *
+ * @internal
+ */
+final class MockedJob
+{
+	public static function is(mixed $queued): bool
+	{
+		return $queued instanceof MockInterface || $queued instanceof Stub;
+	}
+
+	/** Returns null unless the argument is one of Laravel's queue jobs, or a mock that is set up to answer like one. */
+	public static function filter(mixed $queued): ?Job
+	{
+		if (!$queued instanceof Job) {
+			return null;
+		}
+		// Fenced asks every job for its timeout first. A spy or a partial mock answers without an expectation.
+		$mayThrow = $queued instanceof MockInterface && $queued->mockery_getExpectationsFor('timeout') === null;
+		return $mayThrow && self::ask($queued->timeout(...)) === false ? null : $queued;
+	}
+
+	/** Returns false if a mock does not expect the call. */
+	public static function ask(Closure $call): mixed
+	{
+		try {
+			return $call();
+		} catch (BadMethodCallException $unexpected) {
+			$unexpected->dismiss();
+			return false;
+		}
+	}
+}
