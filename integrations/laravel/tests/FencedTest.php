@@ -213,7 +213,7 @@ final class FencedTest extends QueueTestCase
 		preg_match_all('/WARNING: (.*)/', (string) file_get_contents($this->environment()['TEST_LOG']), $said);
 		$this->assertCount(1, $said[1]);
 		$this->assertStringStartsWith("App\\Jobs\\FencedJob may run for 90 s, but after 90 s the queue gives the job to a second worker", $said[1][0]);
-		$this->assertStringContainsString("make retry_after of the connection \"$queue\" longer", $said[1][0]);
+		$this->assertStringContainsString("shorter than the retry_after option of the \"$queue\" connection", $said[1][0]);
 	}
 
 	public function testTheLeaseRenewsItselfWithARotatingPassword(): void

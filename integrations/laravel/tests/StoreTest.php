@@ -164,13 +164,13 @@ final class StoreTest extends ApplicationTestCase
 		$this->assertStringContainsString('a RedisLock\Testing\FakeClient, or set CACHE_STORE=redislock in phpunit.xml', $this->complaint(null));
 		$this->app['env'] = 'production';
 		foreach ([
-			'"database" cannot make this lock: its driver is not "redislock". Set CACHE_STORE=redislock in .env, or REDISLOCK_STORE=redislock if' => null,
-			'"stock" cannot make this lock: its driver is not "redislock". These stores have it: redislock, dead' => 'stock',
+			'"database" cannot create this lock because its driver is not "redislock". Set CACHE_STORE=redislock in .env, or REDISLOCK_STORE=redislock if' => null,
+			'"stock" cannot create this lock because its driver is not "redislock". Use one of the stores with that driver: redislock, dead' => 'stock',
 		] as $message => $store) {
 			$this->assertStringContainsString($message, $this->complaint($store));
 		}
 		config(['cache.stores' => ['database' => config('cache.stores.database')]]);
-		$this->assertStringContainsString('No store has that driver: in config/cache.php, give it to the store "redis"', $this->complaint(null));
+		$this->assertStringContainsString('In config/cache.php, set the driver of the "redis" store to "redislock"', $this->complaint(null));
 	}
 
 	private function complaint(?string $store): string
