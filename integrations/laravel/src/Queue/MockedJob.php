@@ -4,9 +4,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Queue;
 
+use BadMethodCallException;
 use Closure;
 use Illuminate\Queue\Jobs\Job;
-use Mockery\Exception\BadMethodCallException;
 use Mockery\MockInterface;
 use PHPUnit\Framework\MockObject\Stub;
 
@@ -20,6 +20,7 @@ final class MockedJob
 {
 	public static function is(mixed $queued): bool
 	{
+		// @phpstan-ignore class.notFound, class.notFound (only an application's tests have these packages)
 		return $queued instanceof MockInterface || $queued instanceof Stub;
 	}
 
@@ -30,7 +31,8 @@ final class MockedJob
 			return null;
 		}
 		// Fenced asks every job for its timeout first. A spy or a partial mock answers without an expectation.
-		$mayThrow = $queued instanceof MockInterface && $queued->mockery_getExpectationsFor('timeout') === null;
+		$mayThrow = method_exists($queued, 'mockery_getExpectationsFor')
+			&& $queued->mockery_getExpectationsFor('timeout') === null;
 		return $mayThrow && self::ask($queued->timeout(...)) === false ? null : $queued;
 	}
 
@@ -40,6 +42,10 @@ final class MockedJob
 		try {
 			return $call();
 		} catch (BadMethodCallException $unexpected) {
+			if (!method_exists($unexpected, 'dismiss')) {
+				throw $unexpected;
+			}
+			// Otherwise, Mockery reports the test as risky.
 			$unexpected->dismiss();
 			return false;
 		}
