@@ -19,7 +19,7 @@ use RuntimeException;
 require getenv('BENCH_VENDOR') . '/autoload.php';
 
 const ROUNDS = 100;
-const BARS = ['a job with one read and one write' => 1.9, 'a further read' => 1.25, 'a further write' => 1.35];
+const BARS = ['a job with one read and one write' => 1.8, 'a further read' => 1.25, 'a further write' => 1.35];
 
 final class Job implements ShouldQueue
 {
