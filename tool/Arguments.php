@@ -27,13 +27,13 @@ final class Arguments
 			if (str_starts_with($word, '--')) {
 				[$name, $value] = explode('=', substr($word, 2), 2) + [1 => null];
 				$this->add(
-					$this->find($name, false) ?? throw new UsageError("there is no option --$name"),
+					$this->find($name, false) ?? throw new UsageError("unknown option --$name"),
 					"--$name",
 					$value,
 					$line,
 				);
 			} elseif (strlen($word) > 1 && $word[0] === '-' && !is_numeric($word)) {
-				$option = $this->find($word[1], true) ?? throw new UsageError("there is no option -$word[1]");
+				$option = $this->find($word[1], true) ?? throw new UsageError("unknown option -$word[1]");
 				$this->add($option, "-$word[1]", strlen($word) > 2 ? substr($word, 2) : null, $line);
 			} else {
 				$this->words[] = $word;
@@ -72,11 +72,11 @@ final class Arguments
 	{
 		$count = count($this->words);
 		if ($count < $least) {
-			throw new UsageError("something is missing: redislock $usage");
+			throw new UsageError("missing argument. Usage: redislock $usage");
 		}
 		if ($count > $most) {
 			throw new UsageError(
-				'"' . Text::printable($this->words[$most]) . "\" is one word too many: redislock $usage",
+				'unexpected argument "' . Text::printable($this->words[$most]) . "\". Usage: redislock $usage",
 			);
 		}
 		return $this->words;
@@ -85,7 +85,8 @@ final class Arguments
 	public function seconds(string $name, float $default, float $least, float $most): float
 	{
 		$text = (string) $this->value($name);
-		$refusal = "--$name must be a number of seconds from $least to $most, or such as 500ms, 30s, 5m, 2h or 7d, not \""
+		$refusal = "--$name must be from $least to $most seconds, written as a number or with a unit (500ms, 30s, 5m, "
+			. "2h or 7d), not \""
 			. Text::printable($text) . '"';
 		try {
 			$seconds = Duration::seconds($text, "--$name");
@@ -127,12 +128,12 @@ final class Arguments
 	private function add(Option $option, string $given, ?string $value, array &$line): void
 	{
 		if ($option->value === null) {
-			$value === null || throw new UsageError("$given takes no value");
+			$value === null || throw new UsageError("$given does not accept a value");
 		} elseif ($value === null) {
-			$value = array_shift($line) ?? throw new UsageError("$given needs a value: $option->value");
+			$value = array_shift($line) ?? throw new UsageError("$given requires a value: $option->value");
 		}
 		if (isset($this->options[$option->name]) && !$option->repeat && $option->value !== null) {
-			throw new UsageError("$given is given twice");
+			throw new UsageError("$given can only be used once");
 		}
 		$this->options[$option->name][] = $value ?? '';
 	}

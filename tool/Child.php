@@ -18,7 +18,7 @@ final class Child
 	public function __construct(private readonly array $command)
 	{
 		$this->programs = self::find($command[0]) ?: throw new Stop(
-			'cannot run ' . Text::printable($command[0]) . ': there is no such program, or it may not be run',
+			'cannot run ' . Text::printable($command[0]) . ': the program was not found or is not executable',
 			ExitCode::UNAVAILABLE,
 		);
 	}

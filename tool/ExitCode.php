@@ -30,13 +30,13 @@ final class ExitCode
 	public static function common(): array
 	{
 		return [
-			self::OK => 'done',
-			self::USAGE => 'the command line is wrong; redislock sent nothing',
-			self::UNAVAILABLE => 'Redis could not be reached, or answered with an error',
-			self::OS => 'the operating system refused something',
-			self::UNCERTAIN => 'redislock sent the command, and nobody knows whether it ran',
-			self::RIGHTS => 'Redis refused: a right or the login is missing',
-			self::CONFIG => 'PHP lacks the extension, or something else that the tool needs',
+			self::OK => 'success',
+			self::USAGE => 'the arguments or options are invalid, so nothing was sent to Redis',
+			self::UNAVAILABLE => 'Redis could not be reached or returned an error',
+			self::OS => 'an operating system call failed, such as starting a process or writing the output',
+			self::UNCERTAIN => 'a command was sent to Redis, but it is not known whether it took effect',
+			self::RIGHTS => 'Redis rejected the credentials, or the user lacks a permission',
+			self::CONFIG => 'the redislock extension or another required PHP feature is missing',
 		];
 	}
 }

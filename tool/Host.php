@@ -32,11 +32,11 @@ final class Host
 	{
 		$disabled = array_intersect($missing, preg_split('/[\s,]+/', (string) ini_get('disable_functions')) ?: []);
 		if ($disabled !== []) {
-			return implode(', ', $disabled) . ', which the setting disable_functions forbids';
+			return implode(', ', $disabled) . ', which you must remove from disable_functions in php.ini';
 		}
 		$extension = explode('_', $missing[0])[0];
 		return in_array($extension, ['pcntl', 'posix'], true) && !extension_loaded($extension)
 			? "the PHP extension $extension"
-			: implode(', ', $missing) . ', which this PHP lacks';
+			: implode(', ', $missing) . ', which this PHP build does not provide';
 	}
 }

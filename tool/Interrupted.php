@@ -8,6 +8,6 @@ final class Interrupted extends \RuntimeException
 {
 	public function __construct(public readonly int $signal)
 	{
-		parent::__construct("ended by signal $signal");
+		parent::__construct("interrupted by signal $signal");
 	}
 }

@@ -196,7 +196,8 @@ final class LockReader
 			return reset($refused);
 		}
 		$messages = array_map(fn (\Exception $problem): string => $problem->getMessage(), $this->failed);
-		$problems = implode('; ', array_unique($messages)) ?: 'its slot has no master';
-		return new NoAnswer(($this->masters->majority() > 1 ? 'fewer than a majority of the nodes answered: ' : 'nobody answered: ') . $problems);
+		$problems = implode('; ', array_unique($messages)) ?: "no cluster master serves the lock's hash slot";
+		$source = $this->masters->majority() > 1 ? "a majority of the quorum's nodes" : 'Redis';
+		return new NoAnswer("could not read the locks from $source: $problems");
 	}
 }

@@ -151,10 +151,14 @@ final class Masters
 		foreach ($this->given[0]->dsn['seeds'] as $address) {
 			try {
 				$answer = $this->sentinel($address)->must('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', $name);
-				$named[$address] = is_array($answer) ? "$answer[0] $answer[1]" : new NoAnswer("$address knows no master \"$name\"");
+				$named[$address] = is_array($answer)
+					? "$answer[0] $answer[1]"
+					: new NoAnswer("the sentinel at $address does not monitor a master named \"$name\"");
 			} catch (NoAnswer | RespError $problem) {
 				$isData = $problem instanceof RespError && $problem->isUnknownCommand();
-				$named[$address] = $isData ? new RespError("$address is no sentinel, but a data server") : $problem;
+				$named[$address] = $isData
+					? new RespError("$address is a Redis data server, not a sentinel")
+					: $problem;
 			}
 		}
 		return $named;
@@ -164,7 +168,10 @@ final class Masters
 	{
 		// No lock of a cluster is on a majority of its nodes, so as a quorum it would seem to have none.
 		if (count($this->given) > 1 && ($member = $this->clusterMember()) !== null) {
-			throw new NoAnswer("$member belongs to a cluster, and several DSNs mean a quorum: give one DSN, and the other nodes with &seed=host:port");
+			throw new NoAnswer(
+				"$member belongs to a cluster, but a list of DSNs is treated as a quorum. Use one DSN, and add the "
+					. "other nodes with &seed=host:port",
+			);
 		}
 		try {
 			$this->discovered = Internal::masters($this->client);

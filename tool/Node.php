@@ -91,7 +91,9 @@ final class Node
 	public function time(): int
 	{
 		$answer = $this->must('TIME');
-		return is_array($answer) ? (int) $answer[0] * 1000000 + (int) $answer[1] : throw new NoAnswer($this->address() . ' answered no time');
+		return is_array($answer)
+			? (int) $answer[0] * 1000000 + (int) $answer[1]
+			: throw new NoAnswer($this->address() . ' sent an unexpected reply to TIME');
 	}
 
 	/**
@@ -102,6 +104,8 @@ final class Node
 	public function scan(string $cursor, string $match): array
 	{
 		$answer = $this->must('SCAN', $cursor, 'MATCH', $match, 'COUNT', '1000', 'TYPE', 'string');
-		return is_array($answer) && count($answer) === 2 ? $answer : throw new NoAnswer($this->address() . ' answered no keys');
+		return is_array($answer) && count($answer) === 2
+			? $answer
+			: throw new NoAnswer($this->address() . ' sent an unexpected reply to SCAN');
 	}
 }

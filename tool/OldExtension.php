@@ -41,7 +41,11 @@ final class OldExtension
 				return $process === false ? ExitCode::OS : proc_close($process);
 			}
 		}
-		$problem = "$arguments[0] needs the extension 1.1 or newer, and " . phpversion('redislock') . ' is loaded';
-		throw new Stop("$problem: update it, or put the tool that came with it into the PATH", ExitCode::CONFIG);
+		$problem = "$arguments[0] requires version 1.1 or newer of the redislock extension, but "
+			. phpversion('redislock') . ' is loaded';
+		throw new Stop(
+			"$problem. Upgrade the extension, or add the redislock command that was installed with it to your PATH",
+			ExitCode::CONFIG,
+		);
 	}
 }

@@ -67,15 +67,19 @@ final class QuorumNode
 			if ($node->state === self::FAILED) {
 				$problems[] = "$node->address: $node->problem";
 			} elseif ($node->state === self::IN_SERVICE) {
-				$problems[] = "$node->address is in service already";
+				$problems[] = "$node->address is already in service";
 			} elseif ($node->role !== 'master' || $node->replicas > 0) {
-				$problems[] = "$node->address is " . ($node->role === 'master' ? "a master with $node->replicas replica(s)" : 'a replica') . ': a node must have none, a fail-over would forget locks';
+				$problems[] = "$node->address is "
+					. ($node->role === 'master' ? "a master with $node->replicas replica(s)" : 'a replica')
+					. '. Quorum nodes must not use replication, because a failover could lose locks';
 			} elseif ($node->locks > 0) {
-				$problems[] = "$node->address has $node->locks lock(s) with this prefix: leases are running";
+				$problems[] = "$node->address still stores $node->locks lock(s) with this prefix. Stop the processes "
+					. "that use it and wait for the locks to expire";
 			}
 			foreach (array_slice($nodes, 0, $i) as $other) {
 				if ($node->runId !== '' && $other->runId === $node->runId) {
-					$problems[] = "$node->address and $other->address are one server";
+					$problems[] = "$node->address and $other->address are the same server. Each quorum node must be a "
+						. "separate Redis server";
 				}
 			}
 		}
@@ -85,8 +89,8 @@ final class QuorumNode
 	public function words(): string
 	{
 		return match ($this->state) {
-			self::NEW => 'new: would sit out from its first lock on',
-			self::SITS_OUT => 'sits out for ' . Text::duration($this->sitsOut),
+			self::NEW => 'new, not yet in service',
+			self::SITS_OUT => 'is quarantined and sits out for ' . Text::duration($this->sitsOut),
 			self::FAILED => 'no answer',
 			default => $this->state,
 		};

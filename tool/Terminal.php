@@ -83,7 +83,7 @@ final class Terminal
 	 */
 	public function confirm(string $question, string $word): bool
 	{
-		fwrite(STDERR, "$question\nType \"$word\" to go on: ");
+		fwrite(STDERR, "$question\nType \"$word\" to continue: ");
 		$line = fgets(STDIN);
 		if ($line === false) {
 			fwrite(STDERR, "\n");

@@ -19,7 +19,7 @@ final class Bench extends Command
 
 	public function summary(): string
 	{
-		return 'measure how fast locks are from here';
+		return 'measure lock throughput and latency from this machine';
 	}
 
 	public function usage(): string
@@ -30,24 +30,27 @@ final class Bench extends Command
 	public function description(): string
 	{
 		return <<<'TEXT'
-			Measures from this machine, on the servers that your application uses: mind the load. First one process takes and
-			releases a free lock again and again. Then several processes share one lock and wait for it in the queue. The
-			result shows the hand-overs a second and the waits. bench also checks that each fence is larger than the one before.
-			Its locks are called redislock-bench:…, and Redis forgets them within a minute.
+			Measures lock performance from this machine. This puts real load on your Redis servers.
+
+			First, one process repeatedly acquires and releases a free lock. Then several processes compete for
+			one lock. For each phase, the result shows the acquisitions per second and how long they took. The
+			benchmark also checks that fencing tokens are unique and keep increasing.
+
+			Its locks are named redislock-bench:…, and their keys expire within a minute.
 			TEXT;
 	}
 
 	public function options(): array
 	{
 		return [
-			new Option('seconds', 'SECONDS', 'how long each part takes (3)', 't'),
-			new Option('workers', 'N', 'how many processes share the one lock (10)', 'w'),
+			new Option('seconds', 'SECONDS', 'how long to run each of the two phases (default: 3)', 't'),
+			new Option('workers', 'N', 'how many processes compete for the lock (default: 10)', 'w'),
 		];
 	}
 
 	public function exitCodes(): array
 	{
-		return [ExitCode::NO => 'fences were out of order: report it'];
+		return [ExitCode::NO => 'fencing tokens were duplicated or out of order; please report this as a bug'];
 	}
 
 	public function run(Arguments $arguments, Context $context): int
@@ -65,15 +68,20 @@ final class Bench extends Command
 		$queue = $this->queue("$name-queue", $seconds, $workers, $context);
 		$out = $context->out;
 		$out->json(['free' => $free, 'queue' => $queue]);
-		$out->table(['', 'A SECOND>', 'P50 MS>', 'P99 MS>', 'WORST MS>'], [
-			['take and release a free lock', ...$this->row($free)],
-			["hand over, $workers processes", ...$this->row($queue)],
+		$out->table(['', 'PER SECOND>', 'P50 MS>', 'P99 MS>', 'WORST MS>'], [
+			['acquire and release a free lock', ...$this->row($free)],
+			["handoff, $workers processes", ...$this->row($queue)],
 		]);
 		if ($workers > 1) {
-			$out->line(sprintf('each process got the lock %d to %d times', $queue['least'], $queue['most']));
+			$out->line(
+				sprintf('each process acquired the lock between %d and %d times', $queue['least'], $queue['most']),
+			);
 		}
 		if (!$queue['fences_in_order']) {
-			$out->note('fences were out of order or came twice');
+			$out->note(
+				'fencing tokens were duplicated or out of order. Run `redislock doctor`, and report this as a bug if '
+					. 'it finds no cause',
+			);
 			return ExitCode::NO;
 		}
 		return ExitCode::OK;
@@ -85,7 +93,7 @@ final class Bench extends Command
 		$lock = $context->client()->lock($name, 30.0);
 		$times = [];
 		$lock->acquire() === null && throw new Stop(
-			'somebody else holds the lock of this bench',
+			"another process holds the benchmark's lock. Run the benchmark again",
 			ExitCode::UNAVAILABLE,
 		);
 		$lock->release();
@@ -105,7 +113,11 @@ final class Bench extends Command
 		try {
 			while (count($pipes) < $workers) {
 				$pair = @stream_socket_pair(STREAM_PF_UNIX, STREAM_SOCK_STREAM, 0)
-					?: throw new Stop("no file descriptors for $workers workers: raise `ulimit -n`", ExitCode::OS);
+					?: throw new Stop(
+						"there are not enough file descriptors for $workers workers. Raise `ulimit -n` or lower "
+							. "--workers",
+						ExitCode::OS,
+					);
 				$pid = @pcntl_fork();
 				if ($pid === 0) {
 					array_map(fclose(...), [$pair[0], ...$pipes]);
@@ -132,7 +144,7 @@ final class Bench extends Command
 			$answer = json_decode((string) stream_get_contents($pipe), true);
 			pcntl_waitpid($pid, $status);
 			is_array($answer) || throw new Stop(
-				"a worker ended before it was done, status $status",
+				"a benchmark worker exited before it reported its results (wait status $status)",
 				ExitCode::UNAVAILABLE,
 			);
 			isset($answer['problem']) && throw new Stop($answer['problem'], ExitCode::UNAVAILABLE);

@@ -31,45 +31,51 @@ final class QuorumInit extends Command
 	public function description(): string
 	{
 		return <<<'TEXT'
-			Run it once, before the first lock of a new quorum. A new node sits out for three minutes, because it could have
-			granted a lock and forgotten it. This command puts all nodes into service at once. By running it you assert that no
-			lease can be running: nobody has used these servers with this prefix for three minutes.
+			Run this once, before you use a new quorum. A new node is normally quarantined for three minutes,
+			because redislock cannot tell it from a node that restarted and lost its locks. This command skips
+			the quarantine. Only run it if nothing has used these servers with this prefix in the last three
+			minutes.
 
-			It shows the state of every node and asks. It works only if all nodes answer, none is in service, and they are
-			different servers without replicas. Do NOT use it to bring back or replace a node of a quorum in use: such a node
-			returns by itself after it has sat out.
+			The command shows the state of every node and asks for confirmation. All nodes must be reachable,
+			separate servers without replicas, and none of them may be in service yet.
+
+			Do NOT use it to restore or replace a node of a quorum that is in use. That node rejoins
+			automatically when its quarantine ends.
 			TEXT;
 	}
 
 	public function options(): array
 	{
-		return [new Option('yes', null, 'do not ask', 'y')];
+		return [new Option('yes', null, 'do not ask for confirmation', 'y')];
 	}
 
 	public function exitCodes(): array
 	{
-		return [ExitCode::NO => 'nothing changed: a node prevents it, or you said no'];
+		return [
+			ExitCode::NO => 'nothing was changed, because a node does not meet the requirements or you did not confirm',
+		];
 	}
 
 	public function run(Arguments $arguments, Context $context): int
 	{
 		$arguments->take(0, 0, 'quorum-init ' . $this->usage());
 		$context->isQuorum() || throw new UsageError(
-			'a quorum has three or more servers: --servers redis://a,redis://b,redis://c',
+			'a quorum needs at least three servers, for example --servers redis://a,redis://b,redis://c',
 		);
 		if (!$arguments->has('yes') && !$context->out->terminal->canAsk()) {
-			throw new UsageError('this command asks first, and there is no terminal: use --yes if you are sure');
+			throw new UsageError('cannot ask for confirmation without a terminal. Pass --yes if you are sure');
 		}
 		$nodes = QuorumNode::all($context);
 		$problems = QuorumNode::problems($nodes);
 		$this->show($nodes, $context);
 		if ($problems !== []) {
 			array_map($context->out->note(...), $problems);
-			return $this->end($nodes, false, 'nothing done', $context);
+			return $this->end($nodes, false, 'nothing was changed', $context);
 		}
-		$question = "No process may hold a lock on these servers with the prefix \"{$context->prefix}\", and none may have held one in the last minutes.";
+		$question = "Continue only if no process has held a lock with the prefix \"{$context->prefix}\" on these "
+			. "servers in the last three minutes.";
 		if (!$arguments->has('yes') && !$context->out->terminal->confirm($question, 'initialize')) {
-			return $this->end($nodes, false, 'nothing done: you did not say yes', $context);
+			return $this->end($nodes, false, 'nothing was changed because you did not confirm', $context);
 		}
 		$context->client()->initializeQuorum();
 		$nodes = QuorumNode::all($context);

@@ -30,7 +30,7 @@ final class Top extends Command
 
 	public function summary(): string
 	{
-		return 'live view: the busiest locks, waiters, hand-overs a second';
+		return 'show a live view of the busiest locks';
 	}
 
 	public function usage(): string
@@ -41,23 +41,28 @@ final class Top extends Command
 	public function description(): string
 	{
 		return <<<'TEXT'
-			Follows the locks that match PATTERN, at most 500. Keys: q ends it, s sorts by another column. If stdout is no
-			terminal, it prints one screen after another. top finds locks with a few steps of SCAN at each look. It says
-			"incomplete" while locks may be missing, as on a server with many keys. ls scans all keys at once.
+			Shows a live view of up to 500 locks that match PATTERN. Press q to quit, or s to change the sort
+			order. If stdout is not a terminal, each update is printed below the previous one.
 
-			top looks at each lock several times a second (--looks). BUSY is the share of looks that found a holder. HANDS/S is
-			how often the lock had a new holder; with > it changes faster than top looks. The first lines count exactly, for the
-			whole server: waiters are clients that block, hand-overs are RPUSH commands. They include other programs.
+			Locks are discovered gradually with SCAN. The view is marked "incomplete" while some may be missing,
+			for example on a server with many keys. Use ls for a full scan.
+
+			Each lock is sampled several times per second (see --looks). BUSY is the percentage of samples in
+			which it was held. HANDS/S is how many times per second it changed hands; a leading > means that it
+			changes faster than it is sampled.
+
+			The waiters and handoffs in the header are the server's own counts of blocked clients and RPUSH
+			commands, so they include other applications.
 			TEXT;
 	}
 
 	public function options(): array
 	{
 		return [
-			new Option('interval', 'SECONDS', 'seconds between two screens (1)', 'i'),
-			new Option('looks', 'N', 'how often a second to look at the locks, 1 to 50 (5)'),
-			new Option('count', 'N', 'end after so many screens', 'n'),
-			new Option('sort', 'COLUMN', 'busiest, name or left'),
+			new Option('interval', 'SECONDS', 'the time between screen updates (default: 1)', 'i'),
+			new Option('looks', 'N', 'how many times per second to sample the locks, from 1 to 50 (default: 5)'),
+			new Option('count', 'N', 'exit after N screen updates', 'n'),
+			new Option('sort', 'COLUMN', 'sort by "busiest", "name" or "left", the remaining time (default: busiest)'),
 		];
 	}
 
@@ -126,7 +131,10 @@ final class Top extends Command
 		if ($screen === null) {
 			Output::write(implode("\n", $view->lines($sampler, $by, $interval, $width, null)) . "\n\n");
 		} else {
-			$screen->draw($view->lines($sampler, $by, $interval, $width, $height), "q ends · s sorts (by $by)");
+			$screen->draw(
+				$view->lines($sampler, $by, $interval, $width, $height),
+				"q: quit · s: change the sort order (by $by)",
+			);
 		}
 	}
 }

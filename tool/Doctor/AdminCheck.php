@@ -41,8 +41,11 @@ final class AdminCheck implements Check
 				yield Finding::problem(
 					'admin-servers',
 					$reader->address(),
-					"--admin-servers or REDISLOCK_ADMIN_SERVERS leads here, and the locks of {$writer->address()} cannot be seen here: $why. So ls, top and watch do not show them, and doctor goes on with the login of --servers",
-					'name the same servers as in --servers, in the same order, with a login that may read the locks; or unset REDISLOCK_ADMIN_SERVERS',
+					"a test key written to {$writer->address()} could not be read through --admin-servers or "
+						. "REDISLOCK_ADMIN_SERVERS ($why), so ls, top and watch will not show your locks. The "
+						. "remaining checks use --servers instead",
+					'List the same servers as in --servers, in the same order, with a user that can read the locks. '
+						. 'Alternatively, unset REDISLOCK_ADMIN_SERVERS.',
 				);
 			}
 		}
@@ -62,7 +65,7 @@ final class AdminCheck implements Check
 		try {
 			$seen = $admins->ask($reader, [['GET', $key]])[0];
 			return match (true) {
-				$seen === null => 'this is another server',
+				$seen === null => 'it points to another server or database',
 				$seen instanceof RespError => $seen->getMessage(),
 				default => null,
 			};

@@ -26,22 +26,32 @@ final class ClassCheck implements Check
 					yield Finding::hint(
 						'class-search-ended',
 						null,
-						"$path has more than " . self::MOST_FILES . ' PHP files; doctor did not read the rest',
-						'give --path a smaller folder',
+						"$path has more than " . self::MOST_FILES . ' PHP files, so the rest were not checked for '
+							. 'conflicting classes',
+						'Use --path to check a smaller folder.',
 					);
 					break;
 				}
 				$code = @file_get_contents($file);
 				$classes = $code === false ? null : $this->declared($code);
 				if ($classes === null) {
-					yield new Finding('not-checked', Severity::Unknown, null, "$file could not be read", 'check its permissions, and that PHP allows highlight_string()');
+					yield new Finding(
+						'not-checked',
+						Severity::Unknown,
+						null,
+						"$file could not be read",
+						"Check the file's permissions, and make sure that highlight_string() is not listed in "
+							. "disable_functions.",
+					);
 				}
 				foreach (array_intersect($classes ?? [], $names) as $class) {
 					yield Finding::problem(
 						'class-in-the-way',
 						null,
-						"$file declares $class, which the extension also declares: PHP stops with a fatal error when it loads this file",
-						'rename the class, put it into another namespace, or remove the package. If it replaces this extension on other machines, load it only there',
+						"$file declares $class, which the extension also declares. Loading this file will cause a "
+							. "fatal error",
+						'Rename the class, move it to another namespace, or remove its package. If it is a fallback '
+							. 'for the extension, load it only when the extension is missing.',
 					);
 				}
 			}

@@ -20,8 +20,10 @@ final class JitCheck implements Check
 			yield Finding::hint(
 				'jit',
 				null,
-				'interruption is unsafe under opcache.jit, so a job that loses its lock stops only at a checkpoint',
-				'call assertHeld() in long loops and set redislock.interrupt=0, or set opcache.jit=disable',
+				'redislock.interrupt has no effect while opcache.jit is enabled, so a job that loses its lock keeps '
+					. 'running until the lock is next checked, for example by assertHeld()',
+				'Call assertHeld() in long loops and set redislock.interrupt=0, or turn the JIT off with '
+					. 'opcache.jit=disable.',
 			);
 		}
 	}

@@ -24,12 +24,14 @@ final class ProxyCheck implements Check
 			try {
 				$answer = $node->ask('INFO', 'server');
 				if ($answer instanceof RespError && !$answer->isAboutRights()) {
-					$sign = "it answers INFO with \"{$answer->getMessage()}\"";
+					$sign = "the server replied to INFO with \"{$answer->getMessage()}\"";
 				} elseif (is_string($answer) && preg_match('/run_id:|kvrocks_version:/', $answer) !== 1) {
-					$sign = 'its answer to INFO is not from Redis';
+					$sign = 'the reply to INFO does not look like one from Redis';
 				}
 			} catch (NoAnswer $problem) {
-				$sign = $problem->closed ? 'it closes the connection at INFO, as Twemproxy does' : $problem->getMessage();
+				$sign = $problem->closed
+					? 'the server closed the connection when it received INFO, as Twemproxy does'
+					: $problem->getMessage();
 			}
 			if ($sign !== null) {
 				$patient->proxies[$node->address()] = true;
@@ -37,7 +39,9 @@ final class ProxyCheck implements Check
 					'proxy',
 					$node->address(),
 					"this seems to be a proxy, not Redis: $sign",
-					'connect redislock directly to the server. Twemproxy and Envoy forbid commands, and may send the keys of one lock to several servers. If somebody renamed or disabled INFO, enable it again',
+					"Connect redislock directly to Redis. Proxies such as Twemproxy and Envoy block some commands and "
+						. "may spread one lock's keys across servers. If this is Redis with INFO renamed or disabled, "
+						. "enable that command again.",
 				);
 			}
 		}

@@ -24,15 +24,18 @@ final class QuorumCheck implements Check
 			yield Finding::hint(
 				'even-quorum',
 				null,
-				count($patient->context->servers()) . ' nodes survive no more failures than one node fewer',
-				'add or remove a node',
+				count($patient->context->servers()) . ' nodes tolerate no more failures than a quorum with one '
+					. 'node fewer',
+				'Add or remove a node so that the quorum has an odd number of them.',
 			);
 		}
 		yield Finding::hint(
 			'rolling-restart',
 			null,
-			'a restarted node gets a lock back only from its next renewal, so restarts too soon after each other can end it',
-			'before each further restart, wait until the last node is in service and each lock was renewed: docs/quorum.md',
+			'restarting nodes in quick succession can lose a lock, because a restarted node only gets the lock back '
+				. 'when its holder renews it',
+			'Before you restart the next node, wait until the previous one is back in service and every lock has been '
+				. 'renewed. See docs/quorum.md.',
 		);
 		$inService = 0;
 		foreach ($patient->admins as $node) {
@@ -43,23 +46,26 @@ final class QuorumCheck implements Check
 				yield Finding::problem(
 					'node-new',
 					$node->address(),
-					'it is not in service: it is new, or was restarted or flushed',
-					'for a new quorum: redislock quorum-init. For a quorum in use: wait, the node sits out and returns by itself',
+					'this node is not in service because it is new, or was restarted or flushed',
+					'If the whole quorum is new, run `redislock quorum-init`. If it is already in use, wait: the node '
+						. 'rejoins automatically after its quarantine.',
 				);
 			} elseif ($seen->state === QuorumNode::SITS_OUT) {
 				yield Finding::warning(
 					'node-sits-out',
 					$node->address(),
-					'it lost its memory and ' . $seen->words(),
-					'do not restart another node before it is back: a quorum of 3 does not survive a second failure',
+					'this node is new or has lost its data, so it ' . $seen->words(),
+					'Do not restart another node until this one is back in service. A quorum of three nodes cannot '
+						. 'tolerate a second failure.',
 				);
 			} elseif ($seen->state === QuorumNode::FAILED) {
 				yield new Finding(
 					'not-checked',
 					Severity::Unknown,
 					$node->address(),
-					"whether it is in service could not be checked: $seen->problem",
-					'run doctor with a login that has +info, +time, +get and +scan: --admin-servers or REDISLOCK_ADMIN_SERVERS',
+					"could not check whether this node is in service: $seen->problem",
+					'Use --admin-servers or REDISLOCK_ADMIN_SERVERS to run doctor as a Redis user with +info, +time, '
+						. '+get and +scan.',
 				);
 			}
 		}
@@ -80,8 +86,9 @@ final class QuorumCheck implements Check
 				yield Finding::problem(
 					'one-server',
 					$node->address(),
-					"it and $ids[$id] are one server: it votes twice",
-					'run a server process for each node; another database or another name of the same server does not count',
+					"this node and $ids[$id] are the same server, so the quorum counts it twice",
+					'Run a separate Redis server for each node. A different database or host name on the same server '
+						. 'is not enough.',
 				);
 			}
 			$ids[$id] ??= $node->address();
@@ -93,8 +100,9 @@ final class QuorumCheck implements Check
 				yield Finding::warning(
 					'one-machine',
 					null,
-					implode(', ', $addresses) . ' are on one machine (' . $host . '): if it fails, all of them fail',
-					'run each node on its own machine, with its own power and network',
+					implode(', ', $addresses) . ' are on the same machine (' . $host
+						. '), so a single outage takes all of them down',
+					'Run each node on its own machine, with independent power and networking.',
 				);
 			}
 		}

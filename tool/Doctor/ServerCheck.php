@@ -15,7 +15,7 @@ final class ServerCheck extends NodeCheck
 
 	protected function subject(): string
 	{
-		return 'version and mode';
+		return "the server's version and mode";
 	}
 
 	protected function rights(): string
@@ -41,15 +41,17 @@ final class ServerCheck extends NodeCheck
 			yield Finding::warning(
 				'other-server',
 				$node->address(),
-				'Kvrocks is neither Redis nor Valkey',
-				'redislock is tested with Kvrocks 2.14 as a single server, without failovers',
+				'this server runs Kvrocks rather than Redis or Valkey',
+				'Use Redis or Valkey if you need failovers. redislock has only been tested with Kvrocks 2.14 as a '
+					. 'single server.',
 			);
 		} elseif ($version === '' || version_compare($version, $least, '<')) {
 			yield Finding::problem(
 				'server-version',
 				$node->address(),
-				"$name " . ($version === '' ? 'of unknown version' : $version) . " is older than $least",
-				'the scripts need Redis 6.0 or Valkey 7.2: update the server',
+				"$name " . ($version === '' ? 'of unknown version' : $version)
+					. " is not supported; the minimum version is $least",
+				'Upgrade the server to at least Redis 6.0 or Valkey 7.2.',
 			);
 		}
 		foreach (['dragonfly_version' => 'Dragonfly', 'garnet_version' => 'Garnet'] as $field => $other) {
@@ -57,8 +59,9 @@ final class ServerCheck extends NodeCheck
 				yield Finding::warning(
 					'other-server',
 					$node->address(),
-					"$other is neither Redis nor Valkey",
-					'redislock was not tested with it: scripts and the expiry of keys may work differently',
+					"this server runs $other rather than Redis or Valkey",
+					'Use Redis or Valkey if you can. redislock has not been tested with this server, where scripts and '
+						. 'key expiry may behave differently.',
 				);
 			}
 		}
@@ -69,8 +72,8 @@ final class ServerCheck extends NodeCheck
 			yield Finding::problem(
 				'sentinel',
 				$node->address(),
-				'this is a Sentinel: it holds no keys',
-				'add the name of the master to the DSN: redis://' . $node->address() . '?sentinel=mymaster',
+				'this address belongs to a Sentinel, which cannot store locks itself',
+				"Add the master's name to the DSN, for example redis://" . $node->address() . '?sentinel=mymaster',
 			);
 		} elseif ($mode === 'cluster' && $patient->quorum) {
 			// What else a node of a quorum should be is wrong for one of a cluster: it needs its replicas, for example.
@@ -78,8 +81,9 @@ final class ServerCheck extends NodeCheck
 			yield Finding::problem(
 				'cluster',
 				$node->address(),
-				'this node of the quorum belongs to a cluster: it has only some of the locks',
-				'use the cluster alone: one DSN, and more nodes with &seed=host:port. Or use servers without cluster for a quorum',
+				'this server belongs to a Redis Cluster, so it cannot be used as a quorum node',
+				'To use the cluster, configure one DSN and add further nodes with &seed=host:port. For a quorum, use '
+					. 'standalone servers.',
 			);
 		}
 	}
@@ -94,8 +98,9 @@ final class ServerCheck extends NodeCheck
 			yield Finding::warning(
 				'max-clients',
 				$node->address(),
-				"$now of at most $most clients are connected",
-				'each worker needs up to two connections while it waits: raise maxclients, or run fewer workers',
+				"$now clients are connected, which is close to the server's limit of $most",
+				"Allow four connections per worker, in addition to your framework's own. Increase maxclients or run "
+					. "fewer workers.",
 			);
 		}
 	}

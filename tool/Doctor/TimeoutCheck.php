@@ -16,19 +16,23 @@ final class TimeoutCheck implements Check
 		foreach ($patient->nodes as $node) {
 			foreach (['timeout', 'connect_timeout'] as $name) {
 				$seconds = $node->dsn[$name];
-				$remedy = "set redislock.$name, or ?$name= in the DSN, to less than a sixth of the shortest lease, or use longer leases; give --ttl if yours is not {$patient->ttl} s";
+				$remedy = "Set redislock.$name, or ?$name= in the DSN, to less than a sixth of your shortest lock TTL, "
+					. "or use longer TTLs. If your shortest TTL is not {$patient->ttl} s, pass it to doctor "
+					. "with --ttl.";
 				if ($seconds >= $patient->ttl) {
 					yield Finding::problem(
 						'timeout-lease',
 						$node->address(),
-						"$name is $seconds s, and a lease {$patient->ttl} s: it can expire before redislock gives up one answer",
+						"$name ($seconds s) is not shorter than the lock TTL ({$patient->ttl} s), so a lock can expire "
+							. "while redislock is still waiting for Redis",
 						$remedy,
 					);
 				} elseif ($name === 'timeout' && 2 * $seconds > $patient->ttl / 3) {
 					yield Finding::warning(
 						'timeout-lease',
 						$node->address(),
-						"a renewal can take 2 × $seconds s, and a lease lasts {$patient->ttl} s: if two renewals fail, the lease ends",
+						"a renewal can take up to twice the timeout of $seconds s, so a lock with a TTL of "
+							. "{$patient->ttl} s can expire if two renewals fail",
 						$remedy,
 					);
 				}

@@ -55,11 +55,12 @@ final class View
 		$lines = [
 			$paint('redislock top', 'bold') . '  ' . date('H:i:s') . '  prefix ' . Text::printable($this->prefix) . "  every {$interval} s",
 			'locks    ' . $paint("$held held", 'green') . ', ' . $paint(
-				"$waited waited for",
+				"$waited with waiters",
 				$waited > 0 ? 'yellow' : 'dim',
 			)
 				. '    waiters ' . $paint($number($sum('blocked')), ($sum('blocked') ?? 0) > 0 ? 'yellow' : 'dim')
-				. '    hand-overs ' . $paint($number($sum('handOvers'), '/s'), 'cyan') . '    scripts ' . $number($sum('scripts'), '/s') . '    commands ' . $number($sum('commands'), '/s'),
+				. '    handoffs ' . $paint($number($sum('handOvers'), '/s'), 'cyan') . '    scripts '
+				. $number($sum('scripts'), '/s') . '    commands ' . $number($sum('commands'), '/s'),
 		];
 		$incomplete = $sampler->incomplete();
 		if ($incomplete !== null) {

@@ -18,7 +18,7 @@ array_map(fn (RedisServer $node) => paste($said, 'full-coverage', $node), $clust
 same([], doctor([], $environment)['all'], 'as it should be');
 
 // A DSN that is not for a cluster.
-found($said = doctor([], ['REDISLOCK_SERVERS' => $cluster->dsn() . '/3'] + $environment), 'database', 'problem', 'a database', 'database 3', 'on a cluster this is 0');
+found($said = doctor([], ['REDISLOCK_SERVERS' => $cluster->dsn() . '/3'] + $environment), 'database', 'problem', 'a database', 'database 3', 'A cluster only has database 0');
 same(1, count($said['all']), 'and nothing else');
 $quorum = ['REDISLOCK_SERVERS' => implode(',', array_map(fn (RedisServer $node) => $node->tcpDsn(), $cluster->nodes))] + $environment;
 found($said = doctor([], $quorum), 'cluster', 'problem', 'commas between the nodes', '&seed=');

@@ -26,9 +26,9 @@ same(null, tool_json($once, $environment)[0]['incomplete'], 'top scans a small s
 check(str_contains($screen(), 'no locks'), 'and may say that it has no locks');
 
 $fill('test:job:%d', 501);
-same('top follows only 500 locks', tool_json($once, $environment)[0]['incomplete'], 'more locks than top follows');
+same('this view is limited to 500 locks', tool_json($once, $environment)[0]['incomplete'], 'more locks than top follows');
 $some = tool(['ls', '--limit', '500', '--json'], $environment);
-check(str_contains($some['err'], 'there are more than 500'), 'more locks than ls shows', said: $some['err']);
+check(str_contains($some['err'], 'limited to 500 locks'), 'more locks than ls shows', said: $some['err']);
 
 $fill('{other:%d}:redislock:fence', 110_000);
 $text = $screen('none*');
@@ -44,7 +44,7 @@ check(str_contains((string) $seen['incomplete'], 'newer locks may be missing'), 
 $top->signal('TERM');
 $top->end();
 same(501, count(tool_json(['ls'], $environment)), 'ls finds every lock');
-found(doctor([], $environment), 'fence-search-ended', 'hint', 'doctor says where it stopped', 'did not read the rest');
+found(doctor([], $environment), 'fence-search-ended', 'hint', 'doctor says where it stopped', 'rest were not checked');
 
 // Two nodes of a quorum answer, but refuse SCAN.
 $nodes = array_map(fn () => RedisServer::start(), range(0, 2));

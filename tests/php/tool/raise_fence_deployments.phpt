@@ -43,7 +43,8 @@ same([0, null], [$status, $quorum->look(2)->must('GET', fence_key('taken'))], 'a
 
 $quorum->kill(0);
 $ran = $raise($dsn, 'job', $ahead + 100);
-check($ran['status'] === 0 && str_contains($ran['err'], $quorum->address(0) . ' was left out'), 'one down', ran: $ran);
+$note = 'could not raise the fencing token on ' . $quorum->address(0);
+check($ran['status'] === 0 && str_contains($ran['err'], $note), 'one down', ran: $ran);
 $lock = $quorum->client(timeout: 30.0)->lock('job');
 check($lock->acquire(60.0) > $ahead + 100, 'and the next fence is larger');
 $lock->release();

@@ -39,7 +39,7 @@ $next = client()->lock('lost', 60.0);
 $next->acquire();
 $end = $tool->end();
 same(["told\n", 79], [$end['out'], $end['status']], 'the command is told; the status says that the lease was lost');
-check(str_contains($end['err'], 'not ours any more'), 'and stderr why', err: $end['err']);
+check(str_contains($end['err'], 'the lock was lost: SIG'), 'and stderr why', err: $end['err']);
 same(true, $next->renew(), 'the next holder keeps it');
 $tool = $start(['--ttl', '2', '--lost-exit-code', '3', 'lost too']);
 client()->forceRelease('lost too');
@@ -56,7 +56,7 @@ $server->signal('CONT');
 $end = $tool->end();
 same(79, $end['status'], 'a lease that cannot be renewed');
 check($waited > 1.0, 'it was tried until the lease was about to end', waited: $waited);
-check(str_contains($end['err'], 'cannot be renewed') && str_contains($end['err'], 'is not renewed'), 'and said', err: $end['err']);
+check(str_contains($end['err'], 'could not be renewed') && str_contains($end['err'], 'was not renewed'), 'and said', err: $end['err']);
 
 // A timeout of the DSN that is longer than the lease does not keep us from telling in time.
 $tool = $start(['--ttl', '3', 'job'], ['REDISLOCK_SERVERS' => $server->dsn('', 'db=0&timeout=60')]);
@@ -70,7 +70,7 @@ same(79, $tool->end()['status'], 'and the status says it');
 // It comes back in time: nothing happens.
 $tool = $start(['--ttl', '6', 'job'], ['REDISLOCK_SERVERS' => $server->dsn('', 'timeout=0.4')]);
 $server->signal('STOP');
-check(str_contains((string) $tool->line(2), 'cannot be renewed'), 'a renewal fails');
+check(str_contains((string) $tool->line(2), 'could not be renewed'), 'a renewal fails');
 $server->signal('CONT');
 $look = $server->connect();
 wait_until(fn () => $look->must('PTTL', prefix() . 'job') > 4500, 'it is renewed later');

@@ -33,11 +33,11 @@ $other = 'setpriv --reuid nobody sh worker';
 $cases = ['the command' => [$other, []], 'a child' => ["sh -c '$other; true'", []], 'no /proc' => [$other, $hidden]];
 foreach ($cases as $case => [$command, $settings]) {
 	$scene = new Scene($limited . Scene::run('--ttl 4 --kill-after 0.1', $settings) . " $command");
-	$refusal = "no permission to signal process {$scene->worker()}, which may work on";
+	$refusal = "no permission to signal process {$scene->worker()}, so it may keep running";
 	signal_process($scene->pid, SIGTERM);
 	wait_until(fn () => str_contains($scene->log(), $refusal), "$case: it cannot pass SIGTERM on");
 	client()->forceRelease($scene->name);
-	wait_until(fn () => str_contains($scene->log(), 'did not end within'), "$case: it has tried SIGKILL");
+	wait_until(fn () => str_contains($scene->log(), 'was still running'), "$case: it has tried SIGKILL");
 	$log = $scene->log();
 	same([3, 0, true], [substr_count($log, $refusal), substr_count($log, 'SIG'), $scene->works()], "$case: $log");
 	$scene->finish();

@@ -22,8 +22,8 @@ $server->signal('STOP');
 foreach ($tools as $ttl => $tool) {
 	$end = $tool->end();
 	same(["told\n", 79], [$end['out'], $end['status']], "$ttl s: the command was told");
-	check(str_contains($end['err'], 'cannot be renewed'), "$ttl s: a renewal was tried", err: $end['err']);
-	check(str_contains($end['err'], 'the lease ends and is not renewed') && !str_contains($end['err'], 'is over'), "$ttl s: it was told while the lease lasted", err: $end['err']);
+	check(str_contains($end['err'], 'could not be renewed'), "$ttl s: a renewal was tried", err: $end['err']);
+	check(str_contains($end['err'], 'the lock was not renewed and is about to expire') && !str_contains($end['err'], 'is over'), "$ttl s: it was told while the lease lasted", err: $end['err']);
 }
 $server->signal('CONT');
 done();

@@ -28,7 +28,7 @@ for ($round = 1; $round <= 20; $round++) {
 }
 
 $said = tool(['doctor'], settings: ['redislock.interrupt' => '1']);
-check(str_contains($said['out'], 'unsafe under opcache.jit'), 'doctor still sees the JIT of this PHP', said: $said);
+check(str_contains($said['out'], 'opcache.jit is enabled'), 'doctor still sees the JIT of this PHP', said: $said);
 done();
 --EXPECT--
 21 checks passed

@@ -41,7 +41,7 @@ $other->acquireRead();
 $before = [$client->inspect('api')['fence'], $tokens('api'), $tokens('prices')];
 foreach (['api', 'prices'] as $name) {
 	$ran = tool(['release', $name, '--token', str_repeat('0', 32)]);
-	check($ran['status'] === 1 && str_contains($ran['out'], 'does not hold it'), "$name: another token", ran: $ran);
+	check($ran['status'] === 1 && str_contains($ran['out'], 'not held with that owner token'), "$name: another token", ran: $ran);
 }
 same($before, [$client->inspect('api')['fence'], $tokens('api'), $tokens('prices')], 'takes nothing');
 same([0, [$reader->token()]], [tool(['release', 'prices', '--token', $other->token()])['status'], $tokens('prices')], 'one of two readers');

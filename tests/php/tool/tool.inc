@@ -25,6 +25,15 @@ function tool_environment(array $more = []): array
 	return array_filter($more + ['REDISLOCK_SERVERS' => shared_dsn(), 'REDISLOCK_PREFIX' => prefix(), 'TERM' => 'xterm'] + $own, is_string(...));
 }
 
+/** Copies the tool into a new folder, and returns the path of its program there. */
+function copy_tool(string $folder): string
+{
+	mkdir("$folder/bin", recursive: true);
+	copy(tool_program(), "$folder/bin/redislock");
+	exec('cp -RL ' . escapeshellarg(tool_classes()) . ' ' . escapeshellarg("$folder/tool"));
+	return "$folder/bin/redislock";
+}
+
 /** The server of a DSN as the tool reaches it, in this process. */
 function tool_node(string $dsn, float $timeout = 30.0): RedisLock\Tool\Node
 {
