@@ -6,7 +6,7 @@ namespace RedisLock\Tool\Doctor;
 /** One thing that doctor looks at. */
 interface Check
 {
-	/** What is looked at, for the list of what was fine. */
+	/** For the list `fine` in the JSON output. Scripts match this text, so reword it in CheckSummary instead. */
 	public function title(): string;
 
 	/** @return iterable<Finding> nothing: all is well */

@@ -1,0 +1,40 @@
+--TEST--
+redislock doctor shows the installed versions, and gives only a hint when they differ
+--EXTENSIONS--
+redislock
+--SKIPIF--
+<?php require __DIR__ . '/skipif.inc'; ?>
+--FILE--
+<?php
+require __DIR__ . '/tool.inc';
+
+$server = RedisServer::start(['appendonly' => 'yes']);
+$version = phpversion('redislock');
+$doctor = fn (string $folder) => tool(['doctor', '--strict'], ['REDISLOCK_SERVERS' => $server->dsn()], folder: $folder);
+$expect = function (array $ran, string $versions, bool $differ, string $case): void {
+	check(str_contains($ran['out'], "\nversions $versions\n"), "$case: the versions", ran: $ran);
+	same([0, $differ], [$ran['status'], str_contains($ran['out'], 'hint     versions-differ')], "$case: the hint");
+};
+$install = fn (array $packages) => file_put_contents(
+	"$server->dir/vendor/composer/installed.json",
+	json_encode(['packages' => [['name' => 'psr/log', 'version' => '3.0.0'], ...$packages]]),
+);
+$own = "extension $version, CLI $version";
+mkdir("$server->dir/vendor/composer", recursive: true);
+
+$install([7, ['name' => 'redislock/pdo', 'version' => []]]);
+$expect($doctor($server->dir), $own, false, 'invalid entries');
+foreach (["$version-p20270131120000" => false, 'dev-main' => false, '1.4.0' => true] as $package => $differ) {
+	$install([['name' => 'redislock/pdo', 'version' => $package]]);
+	$expect($doctor($server->dir), "$own, redislock/pdo $package", $differ, $package);
+}
+
+$install([['name' => 'redislock/pdo', 'version' => $version]]);
+$program = copy_tool("$server->dir/vendor/redislock/cli");
+$class = dirname($program, 2) . '/tool/Application.php';
+file_put_contents($class, str_replace("'$version'", "'1.99.0'", file_get_contents($class)));
+putenv("REDISLOCK_TOOL=$program");
+$expect($doctor('/'), "extension $version, CLI 1.99.0, redislock/pdo $version", true, 'a newer CLI, from elsewhere');
+done();
+--EXPECT--
+10 checks passed
