@@ -33,7 +33,8 @@ final class OldExtension
 		while (($folder = array_shift($folders)) !== null) {
 			if ($folder !== '' && str_contains((string) @file_get_contents("$folder/redislock"), __NAMESPACE__)) {
 				putenv('REDISLOCK_TOOL_PATH=' . PATH_SEPARATOR . implode(PATH_SEPARATOR, $folders));
-				$line = ["$folder/redislock", ...$arguments];
+				// This PHP has already shown its start-up warnings, and they must not end up in the output.
+				$line = ['-d', 'display_errors=0', "$folder/redislock", ...$arguments];
 				if (function_exists('pcntl_exec')) {
 					pcntl_exec(PHP_BINARY, $line);
 				}

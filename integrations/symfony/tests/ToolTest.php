@@ -1,0 +1,71 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests;
+
+use PHPUnit\Framework\Attributes\Group;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Symfony\Tests\Support\App;
+use RedisLock\Symfony\Tests\Support\Folder;
+use RedisLock\Symfony\Tests\Support\Redis;
+
+/** How `bin/console redislock` runs the CLI. */
+#[Group('with-the-extension')]
+final class ToolTest extends TestCase
+{
+	private App $app;
+	private string $folder;
+
+	protected function setUp(): void
+	{
+		$this->app = new App(Redis::shared(), []);
+		$this->folder = Folder::make('ini');
+		// The CLI is another PHP process, which gets the extension from php.ini.
+		preg_match('~^extension=.*/redislock\.so$~m', (string) getenv('REDISLOCK_PHP_OPTIONS'), $extension);
+		file_put_contents("$this->folder/redislock.ini", $extension[0]);
+		putenv("PHP_INI_SCAN_DIR=:$this->folder");
+	}
+
+	protected function tearDown(): void
+	{
+		putenv('PHP_INI_SCAN_DIR');
+		$this->app->stop();
+	}
+
+	public function testDoctorShowsTheVersionsOfThePackages(): void
+	{
+		$report = $this->app->console('redislock', 'doctor', "--path=$this->folder");
+		$this->assertMatchesRegularExpression('~^versions extension .*, redislock/pdo \S~m', $report);
+	}
+
+	public function testHelpDescribesTheCommandThatWasNamed(): void
+	{
+		$this->assertStringContainsString('--waiting', $this->app->console('redislock', 'ls', '--help'));
+		$this->assertStringContainsString('console redislock help COMMAND', $this->app->console('redislock', '--help'));
+	}
+
+	public function testAStartUpWarningOfTheCliStaysOutOfTheOutput(): void
+	{
+		$settings = "extension=missing\ndisplay_errors=1\ndisplay_startup_errors=1\nerror_log=$this->folder/log";
+		file_put_contents("$this->folder/warning.ini", $settings);
+		$this->assertSame("data\n", $this->app->console('redislock', 'run', 'warning', 'echo', 'data'));
+		$this->assertStringContainsString('missing', (string) file_get_contents("$this->folder/log"));
+	}
+
+	public function testRunSurvivesTheDeletionOfItsRelease(): void
+	{
+		$autoload = (string) getenv('AUTOLOAD');
+		$original = dirname($autoload, 2);
+		// The copy is beside the original, because its autoloader has relative paths to the package.
+		$release = "$original-release-" . bin2hex(random_bytes(4));
+		exec('cp -a ' . escapeshellarg($original) . ' ' . escapeshellarg($release));
+		putenv("AUTOLOAD=$release/vendor/autoload.php");
+		try {
+			$this->assertSame('', $this->app->console('redislock', 'run', 'deploy', '--', 'rm', '-rf', $release));
+		} finally {
+			putenv("AUTOLOAD=$autoload");
+			exec('rm -rf ' . escapeshellarg($release));
+		}
+	}
+}
