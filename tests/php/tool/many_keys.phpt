@@ -26,7 +26,7 @@ same(null, tool_json($once, $environment)[0]['incomplete'], 'top scans a small s
 check(str_contains($screen(), 'no locks'), 'and may say that it has no locks');
 
 $fill('test:job:%d', 501);
-same('this view is limited to 500 locks', tool_json($once, $environment)[0]['incomplete'], 'more locks than top follows');
+same('this view is limited to 500 locks', tool_json($once, $environment)[0]['incomplete'], 'too many locks for top');
 $some = tool(['ls', '--limit', '500', '--json'], $environment);
 check(str_contains($some['err'], 'limited to 500 locks'), 'more locks than ls shows', said: $some['err']);
 
