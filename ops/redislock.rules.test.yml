@@ -56,11 +56,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: web, group: invoice}
             exp_annotations:
-              summary: Locks were gone while their holders still had a lease.
+              summary: Locks disappeared from Redis before they were due to expire.
               description: >-
-                1 lock(s) of web (invoice) in 10 minutes. Two workers may have held one lock; the fence decides whose writes
-                count. Look for evictions, restarts without persistence, FLUSHALL, a server's clock that was set, and forced
-                releases.
+                web (invoice) lost 1 lock(s) in the last 10 minutes, so two workers may have held the same lock. Only
+                fenced writes are protected against this. Check Redis for evictions, restarts without persistence,
+                FLUSHALL, clock changes and forced releases.
               runbook: docs/metrics.md#redislocklost
       - {eval_time: 55m, alertname: RedislockLost}
 
@@ -79,8 +79,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: web}
             exp_annotations:
-              summary: Work takes longer than its lease.
-              description: 5% of the locks of web were given back after their lease was over.
+              summary: Locks are expiring before the work finishes.
+              description: >-
+                5% of the locks in web had already expired when they were released or renewed. Increase the TTL or
+                enable automatic renewal.
               runbook: docs/metrics.md#redislockreleasedlate
 
   - name: two of a hundred need 90 % of the lease or more
@@ -97,8 +99,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: web, group: invoice}
             exp_annotations:
-              summary: Work is about to take longer than its lease.
-              description: One in a hundred locks of web (invoice) is given back after 95% of its lease.
+              summary: Locks are close to expiring when the work finishes.
+              description: >-
+                1% of the locks in web (invoice) use at least 95% of their TTL before they are released. Increase the
+                TTL or enable automatic renewal.
               runbook: docs/metrics.md#redislockleasenearlyused
 
   # A grant that came too late is the client's own slowness.
@@ -118,8 +122,27 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: web}
             exp_annotations:
-              summary: Redis does not serve the locks.
-              description: 10% of the calls of web fail.
+              summary: Lock operations are failing.
+              description: >-
+                web has 0.10 failed lock operations per acquire call, including failed renewals and releases. Check the
+                application's log for the exceptions.
+              runbook: docs/metrics.md#redislockfailing
+
+  - name: three renewals fail for each acquire call
+    interval: 1m
+    input_series:
+      - {series: 'redislock_attempts_total{job="web"}', values: '0+1x60'}
+      - {series: 'redislock_errors_total{job="web", kind="connection"}', values: '0+3x60'}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: RedislockFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, job: web}
+            exp_annotations:
+              summary: Lock operations are failing.
+              description: >-
+                web has 3.00 failed lock operations per acquire call, including failed renewals and releases. Check the
+                application's log for the exceptions.
               runbook: docs/metrics.md#redislockfailing
 
   - name: calls whose outcome is unknown
@@ -134,8 +157,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: web}
             exp_annotations:
-              summary: Commands were sent whose outcome stayed unknown.
-              description: 15 calls of web in 15 minutes.
+              summary: Lock operations are ending with an unknown outcome.
+              description: >-
+                In the last 15 minutes, web could not tell whether 15 lock operations had taken effect. Check for an
+                unresponsive Redis server or network problems.
               runbook: docs/metrics.md#redislockuncertain
 
   - name: a third of the waits are in vain
@@ -156,8 +181,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: web, group: invoice}
             exp_annotations:
-              summary: Many wait for a lock in vain.
-              description: 33.33% of the waits of web (invoice) end without the lock.
+              summary: Lock contention is high.
+              description: >-
+                33.33% of the acquire calls in web (invoice) timed out waiting for a lock (errors and immediate refusals
+                are not counted). This includes jobs that waited briefly and were requeued, which is normal, so check
+                whether the queue is growing.
               runbook: docs/metrics.md#redislockcontention
 
   - name: one wait in ten takes 5 to 10 seconds
@@ -173,8 +201,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: web, group: invoice}
             exp_annotations:
-              summary: Locks are waited for longer than 5 seconds.
-              description: One in twenty waits of web (invoice) takes 7.5s or more.
+              summary: Some locks take more than 5 seconds to acquire.
+              description: >-
+                5% of the successful acquire calls in web (invoice) take 7.5s or longer. Use more specific lock names,
+                or do less work while holding the lock.
               runbook: docs/metrics.md#redislockwaitslong
 
   - name: two commands in a hundred take 0.25 to 0.5 seconds
@@ -190,8 +220,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: web}
             exp_annotations:
-              summary: Redis answers slowly.
-              description: One in a hundred commands of web takes 375ms or more.
+              summary: Redis is responding slowly.
+              description: >-
+                1% of the lock commands from web take 375ms or longer. Check the network and the server's SLOWLOG.
               runbook: docs/metrics.md#redislockslow
 
   - name: a connection breaks each second
@@ -207,7 +238,9 @@ tests:
           - exp_labels: {severity: warning, job: web, instance: a}
             exp_annotations:
               summary: Connections to Redis keep breaking.
-              description: a opens 1 connections a second in the place of broken ones.
+              description: >-
+                a is reconnecting to Redis 1.0 times per second. Check the server's timeout and maxclients settings, and
+                any proxy in between.
               runbook: docs/metrics.md#redislockreconnects
 
   # A node that is restarted fails for some minutes; one that is gone does not stop to.
@@ -223,8 +256,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: web}
             exp_annotations:
-              summary: A node of the quorum fails.
-              description: Locks of web still work as long as a majority does. One more failure may be too many.
+              summary: At least one quorum node is failing.
+              description: >-
+                Locks in web will keep working only while a majority of the nodes is healthy. Run redislock doctor to
+                find the failing node, and repair it before another one fails.
               runbook: docs/metrics.md#redislockquorumnodefailing
 
   - name: a clock was set back
@@ -238,8 +273,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: web}
             exp_annotations:
-              summary: The clock of a Redis server was set back.
-              description: Fences of web are more than a minute ahead of it. If they were lost now, new ones could be smaller.
+              summary: Fencing tokens are ahead of the Redis server's clock.
+              description: >-
+                web received fencing tokens that are more than a minute ahead of the server's clock. Usually the clock
+                was set back, or redislock raise-fence was run. If Redis loses its data before the clock catches up, new
+                tokens could be lower than earlier ones, so avoid restarting or flushing it.
               runbook: docs/metrics.md#redislockfenceahead
 
   - name: nobody answers any more
@@ -253,8 +291,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: There are no metrics of redislock.
-              description: No target answers, or redislock.stats is off.
+              summary: Prometheus is not receiving any redislock metrics.
+              description: >-
+                Check that the scrape targets are reachable and that redislock.stats is enabled.
               runbook: docs/metrics.md#redislocknotscraped
 
   # An hourly job: the third run fails on one host, and finds the lock held on the other.
@@ -274,6 +313,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: node, instance: a, worker: report, severity: warning}
             exp_annotations:
-              summary: A worker or cron job cannot take its locks.
-              description: The attempts of report on a in the last hour have failed.
+              summary: A worker or cron job cannot acquire its locks.
+              description: >-
+                report on a has not acquired a lock in the last hour, and its lock operations have been failing. Check
+                its log for the exceptions.
               runbook: docs/metrics.md#redislockworkerfailing

@@ -8,11 +8,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Locks were gone while their holders still had a lease.
+          summary: Locks disappeared from Redis before they were due to expire.
           description: >-
-            {{ $value | humanize }} lock(s) of {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} in 10 minutes. Two workers may have held
-            one lock; the fence decides whose writes count. Look for evictions, restarts without persistence, FLUSHALL, a
-            server's clock that was set, and forced releases.
+            {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} lost {{ $value | humanize }} lock(s) in the
+            last 10 minutes, so two workers may have held the same lock. Only fenced writes are protected against this.
+            Check Redis for evictions, restarts without persistence, FLUSHALL, clock changes and forced releases.
           runbook: docs/metrics.md#redislocklost
 
       - alert: RedislockReleasedLate
@@ -26,10 +26,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Work takes longer than its lease.
+          summary: Locks are expiring before the work finishes.
           description: >-
-            {{ $value | humanizePercentage }} of the locks of {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} were given back after
-            their lease was over.
+            {{ $value | humanizePercentage }} of the locks in
+            {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} had already expired when they were released or
+            renewed. Increase the TTL or enable automatic renewal.
           runbook: docs/metrics.md#redislockreleasedlate
 
       - alert: RedislockLeaseNearlyUsed
@@ -38,10 +39,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Work is about to take longer than its lease.
+          summary: Locks are close to expiring when the work finishes.
           description: >-
-            One in a hundred locks of {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} is given back after {{ $value | humanizePercentage }}
-            of its lease.
+            1% of the locks in {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} use at least
+            {{ $value | humanizePercentage }} of their TTL before they are released. Increase the TTL or enable
+            automatic renewal.
           runbook: docs/metrics.md#redislockleasenearlyused
 
       - alert: RedislockFailing
@@ -51,8 +53,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Redis does not serve the locks.
-          description: "{{ $value | humanizePercentage }} of the calls of {{ $labels.job }} fail."
+          summary: Lock operations are failing.
+          description: >-
+            {{ $labels.job }} has {{ $value | printf "%.2f" }} failed lock operations per acquire call, including failed
+            renewals and releases. Check the application's log for the exceptions.
           runbook: docs/metrics.md#redislockfailing
 
       # A job that runs once an hour or once a night never fails for 5 minutes in a row.
@@ -64,8 +68,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A worker or cron job cannot take its locks.
-          description: The attempts of {{ $labels.worker }} on {{ $labels.instance }} in the last hour have failed.
+          summary: A worker or cron job cannot acquire its locks.
+          description: >-
+            {{ $labels.worker }} on {{ $labels.instance }} has not acquired a lock in the last hour, and its lock
+            operations have been failing. Check its log for the exceptions.
           runbook: docs/metrics.md#redislockworkerfailing
 
       - alert: RedislockUncertain
@@ -73,8 +79,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Commands were sent whose outcome stayed unknown.
-          description: "{{ $value | humanize }} calls of {{ $labels.job }} in 15 minutes."
+          summary: Lock operations are ending with an unknown outcome.
+          description: >-
+            In the last 15 minutes, {{ $labels.job }} could not tell whether {{ $value | printf "%.0f" }} lock
+            operations had taken effect. Check for an unresponsive Redis server or network problems.
           runbook: docs/metrics.md#redislockuncertain
 
       - alert: RedislockContention
@@ -85,8 +93,12 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Many wait for a lock in vain.
-          description: "{{ $value | humanizePercentage }} of the waits of {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} end without the lock."
+          summary: Lock contention is high.
+          description: >-
+            {{ $value | humanizePercentage }} of the acquire calls in
+            {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} timed out waiting for a lock (errors and
+            immediate refusals are not counted). This includes jobs that waited briefly and were requeued, which is
+            normal, so check whether the queue is growing.
           runbook: docs/metrics.md#redislockcontention
 
       - alert: RedislockWaitsLong
@@ -95,8 +107,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Locks are waited for longer than 5 seconds.
-          description: "One in twenty waits of {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} takes {{ $value | humanizeDuration }} or more."
+          summary: Some locks take more than 5 seconds to acquire.
+          description: >-
+            5% of the successful acquire calls in {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} take
+            {{ $value | humanizeDuration }} or longer. Use more specific lock names, or do less work while holding the
+            lock.
           runbook: docs/metrics.md#redislockwaitslong
 
       - alert: RedislockSlow
@@ -105,8 +120,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Redis answers slowly.
-          description: "One in a hundred commands of {{ $labels.job }} takes {{ $value | humanizeDuration }} or more."
+          summary: Redis is responding slowly.
+          description: >-
+            1% of the lock commands from {{ $labels.job }} take {{ $value | humanizeDuration }} or longer. Check the
+            network and the server's SLOWLOG.
           runbook: docs/metrics.md#redislockslow
 
       - alert: RedislockReconnects
@@ -116,7 +133,9 @@ groups:
           severity: warning
         annotations:
           summary: Connections to Redis keep breaking.
-          description: "{{ $labels.instance }} opens {{ $value | humanize }} connections a second in the place of broken ones."
+          description: >-
+            {{ $labels.instance }} is reconnecting to Redis {{ $value | printf "%.1f" }} times per second. Check the
+            server's timeout and maxclients settings, and any proxy in between.
           runbook: docs/metrics.md#redislockreconnects
 
       - alert: RedislockQuorumNodeFailing
@@ -125,8 +144,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A node of the quorum fails.
-          description: Locks of {{ $labels.job }} still work as long as a majority does. One more failure may be too many.
+          summary: At least one quorum node is failing.
+          description: >-
+            Locks in {{ $labels.job }} will keep working only while a majority of the nodes is healthy. Run redislock
+            doctor to find the failing node, and repair it before another one fails.
           runbook: docs/metrics.md#redislockquorumnodefailing
 
       - alert: RedislockFenceAhead
@@ -134,8 +155,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The clock of a Redis server was set back.
-          description: Fences of {{ $labels.job }} are more than a minute ahead of it. If they were lost now, new ones could be smaller.
+          summary: Fencing tokens are ahead of the Redis server's clock.
+          description: >-
+            {{ $labels.job }} received fencing tokens that are more than a minute ahead of the server's clock. Usually
+            the clock was set back, or redislock raise-fence was run. If Redis loses its data before the clock catches
+            up, new tokens could be lower than earlier ones, so avoid restarting or flushing it.
           runbook: docs/metrics.md#redislockfenceahead
 
       - alert: RedislockNotScraped
@@ -144,6 +168,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: There are no metrics of redislock.
-          description: No target answers, or redislock.stats is off.
+          summary: Prometheus is not receiving any redislock metrics.
+          description: >-
+            Check that the scrape targets are reachable and that redislock.stats is enabled.
           runbook: docs/metrics.md#redislocknotscraped
