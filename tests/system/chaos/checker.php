@@ -44,7 +44,7 @@ function check_bank(array $tries, array $entries, array $balances, int $opening)
 	foreach ($entries as $entry) {
 		['transfer' => $id, 'account' => $account] = $entry;
 		if ($entry['was'] !== $cents[$account]) {
-			$wrong[] = "lost update: $id has found $entry[was] on $account, where {$cents[$account]} had been written";
+			$wrong[] = "lost update: $id read $entry[was] from $account, although {$cents[$account]} had been written";
 		}
 		if ($entry['cents'] < 0) {
 			$wrong[] = "negative: $account has $entry[cents] after $id";
@@ -54,7 +54,7 @@ function check_bank(array $tries, array $entries, array $balances, int $opening)
 	}
 	foreach ($balances as $account => $balance) {
 		if ($balance !== $cents[$account]) {
-			$wrong[] = "lost update: $account has $balance, and the last entry says {$cents[$account]}";
+			$wrong[] = "lost update: $account has $balance, but its last entry says {$cents[$account]}";
 		}
 	}
 	// What a worker was told is so. After a failure, or if it was killed, both is possible.
@@ -64,12 +64,12 @@ function check_bank(array $tries, array $entries, array $balances, int $opening)
 		isset($written[$id]) && ksort($written[$id]);
 		$isThere = ($written[$id] ?? null) === $fences;
 		if (($outcome === 'done' && !$isThere) || ($outcome === 'done before' && !isset($written[$id]))) {
-			$wrong[] = "lost write: $try was told \"$outcome\", and the transfer is not there";
+			$wrong[] = "lost write: $try was told \"$outcome\", but the transfer was not saved";
 		} elseif (in_array($outcome, ['late', 'busy', 'done before', 'no money'], true) && $isThere) {
-			$wrong[] = "ghost: $try was told \"$outcome\", and has written all the same";
+			$wrong[] = "ghost: $try was told \"$outcome\", but its write was saved";
 		}
 		foreach ($fences as $account => $fence) {
-			isset($given[$account][$fence]) && $wrong[] = "fence: $fence was given twice for $account";
+			isset($given[$account][$fence]) && $wrong[] = "fence: $fence was issued twice for $account";
 			$given[$account][$fence] = $tries[$try];
 		}
 	}
@@ -81,7 +81,7 @@ function check_bank(array $tries, array $entries, array $balances, int $opening)
 		ksort($holders);
 		$latest = 0;
 		foreach ($holders as $fence => $holder) {
-			$holder['until'] < $latest && $wrong[] = "fence: $fence of $account is larger than one that was given later";
+			$holder['until'] < $latest && $wrong[] = "fence: $fence of $account is larger than one that was issued later";
 			$latest = max($latest, $holder['begun']);
 		}
 	}
@@ -94,7 +94,7 @@ function check_bank(array $tries, array $entries, array $balances, int $opening)
 			}
 		}
 		if ($outcome === 'late' && $reasons === 0) {
-			$wrong[] = "no reason: $try was refused, and nobody had a larger fence";
+			$wrong[] = "no reason: $try was rejected although no worker had a higher fencing token";
 		}
 	}
 	return $wrong;

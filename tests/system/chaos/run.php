@@ -15,6 +15,26 @@ const ACCOUNTS = 10;
 /** Two workers, each halted before each of its two transactions. L has its locks first, and its lease ends. */
 const ORDERS = ['LLNN', 'LNLN', 'LNNL', 'NLLN', 'NLNL', 'NNLL'];
 
+/** How the outcomes and faults are printed. The workers and the checks use the keys. */
+const DESCRIPTIONS = [
+	'done' => 'completed',
+	'done before' => 'skipped because the transfer had already been made',
+	'no money' => 'declined for insufficient funds',
+	'busy' => 'timed out waiting for a lock',
+	'late' => 'rejected by the database because the worker had lost its lock',
+	'killed' => 'cut short because the worker was killed',
+	'database failed' => 'failed with a database error',
+	'UncertainException' => 'received no reply from Redis in time (UncertainException)',
+	'ConnectionException' => 'could not reach Redis (ConnectionException)',
+	'ServerException' => 'received an error from Redis (ServerException)',
+	'LostException' => 'received a lock that had already expired (LostException)',
+	'worker stopped' => 'worker paused',
+	'Redis restarted empty' => 'Redis restarted without its data',
+	'Redis restarted with an old file' => 'Redis restarted from an outdated snapshot',
+	"Redis' clock set" => 'Redis clock changed',
+	'connections cut' => 'Redis connections cut',
+];
+
 /** Can a late write do harm? @return list<string> the orders after which a balance is wrong */
 function harmful_orders(string $dsn, RedisLock\Client $locks, callable $claim, bool $beforeReading = true): array
 {
@@ -91,7 +111,7 @@ function play(
 		['output' => $output, 'status' => $status] = $worker->end();
 		// libpq itself prints this if the nemesis cuts a connection while no statement is under way.
 		$output = (string) preg_replace('/^FATAL:  terminating connection due to administrator command$\n?/m', '', $output);
-		$output === '' && $status === 0 || $wrong[] = "worker: it ended with status $status: $output";
+		$output === '' && $status === 0 || $wrong[] = "a worker exited with status $status: $output";
 	}
 	$tries = read_tries($files);
 	$rows = $db->query('SELECT transfer, account, fence, was, cents FROM entries')->fetchAll(PDO::FETCH_ASSOC);
@@ -105,8 +125,10 @@ function play(
 function say_counts(string $what, array $counts): void
 {
 	arsort($counts);
-	$parts = array_map(static fn (string $name, int $count) => number_format($count) . " $name", array_keys($counts), $counts);
-	printf("%-9s %s\n", $what, implode(', ', $parts));
+	echo "  $what:\n";
+	foreach ($counts as $name => $count) {
+		printf("  %7s  %s\n", number_format($count), DESCRIPTIONS[$name] ?? $name);
+	}
 }
 
 // However this ends, the objects end their processes, also those that are stopped.
@@ -127,20 +149,22 @@ $wrong = checker_test();
 
 $locks = $redis->server->client('orders:');
 $orders = [
-	'with the fence on the rows before reading' => [harmful_orders($dsn, $locks, fencing($options['fences'])), []],
-	'with the fence in the write only' => [harmful_orders($dsn, $locks, fencing($options['fences']), false), ['LNLN', 'NLLN']],
-	'without a fence' => [harmful_orders($dsn, $locks, fencing('none')), ['LNLN', 'LNNL', 'NLLN', 'NLNL']],
+	'Fencing token checked before reading and when writing' => [harmful_orders($dsn, $locks, fencing($options['fences'])), []],
+	'Fencing token checked only when writing' => [harmful_orders($dsn, $locks, fencing($options['fences']), false), ['LNLN', 'NLLN']],
+	'Lock without a fencing token' => [harmful_orders($dsn, $locks, fencing('none')), ['LNLN', 'LNNL', 'NLLN', 'NLNL']],
 ];
-echo "A late worker and the next one, in each of the 6 orders that their transactions can have. A balance is wrong\n";
+echo "Part 1: A worker's lock expires while it is still running, and a second worker takes over.\n";
+echo "Their transactions can run in 6 different orders. How many leave a wrong balance?\n";
 foreach ($orders as $how => [$harmful, $expected]) {
-	printf("  %-42s after %d of them\n", $how, count($harmful));
+	printf("  %-55s %d of 6\n", "$how:", count($harmful));
 	if ($harmful !== $expected) {
-		$wrong[] = "orders: $how, harm is done after " . implode(', ', $harmful) . ', not after ' . implode(', ', $expected);
+		$wrong[] = "$how: the balance was wrong after " . implode(', ', $harmful) . '; expected ' . implode(', ', $expected);
 	}
 }
 
-printf("\n%d workers move money between %d accounts (%s, seed %d). ", WORKERS, ACCOUNTS, $options['database'], $options['seed']);
-printf("Leases last %.1f s.\n", LEASE);
+printf("\nPart 2: %d workers transfer money between %d accounts, using locks and fencing tokens ", WORKERS, ACCOUNTS);
+printf("(%s, seed %d).\n", $options['database'], $options['seed']);
+printf("Locks expire after %.1f seconds. Workers are paused and killed on purpose, so some attempts will fail.\n", LEASE);
 $end = hrtime(true) + 1e9 * (float) $options['seconds'];
 $refused = static fn (array $tries, int $step): int => count(array_filter(
 	$tries,
@@ -152,31 +176,33 @@ $isEnough = static fn (array $faults, array $files): bool => hrtime(true) > $end
 	&& ($hasProved($faults, read_tries($files)) || hrtime(true) > $end + 60e9);
 $game = play($dsn, $folder, $redis, $proxy, $options['fences'], $all, $dice, $isEnough);
 $outcomes = array_count_values(array_column($game['tries'], 'outcome'));
-say_counts('transfers', $outcomes);
-say_counts('faults', $game['faults']);
-printf("refused   %d when claiming the rows, %d when writing: ", $refused($game['tries'], 1), $refused($game['tries'], 2));
-echo "their workers had lost a lock and did not know it\n";
-$hasProved($game['faults'], $game['tries']) || $wrong[] = 'proof: a fault has not happened, or no late write was refused';
-($outcomes['done'] ?? 0) > 5 * (float) $options['seconds'] || $wrong[] = 'proof: hardly any money was moved';
+say_counts('Faults injected', $game['faults']);
+say_counts('Transfer attempts', $outcomes);
+printf("  The database rejected %d before reading and %d when writing.\n", $refused($game['tries'], 1), $refused($game['tries'], 2));
+$hasProved($game['faults'], $game['tries']) || $wrong[] = 'inconclusive: a fault was never injected, or no stale write was rejected';
+($outcomes['done'] ?? 0) > 5 * (float) $options['seconds'] || $wrong[] = 'inconclusive: too few transfers were completed';
 if ($all && $proxy->faults() === 0) {
-	$wrong[] = 'proof: the proxy has made no fault';
+	$wrong[] = 'inconclusive: the proxy did not inject any network faults';
 }
 array_push($wrong, ...$game['wrong']);
 
-echo "\nThe same without fences, until it shows.\n";
+echo "\nPart 3: The same workload runs with locks but without fencing tokens, until the total is wrong.\n";
 $sum = static fn (): int => (int) connect($dsn)->query('SELECT SUM(cents) FROM accounts')->fetchColumn();
 $end = hrtime(true) + 60e9;
 $isEnough = static fn (): bool => $sum() !== ACCOUNTS * OPENING || hrtime(true) > $end;
 $bare = play($dsn, $folder, $redis, $proxy, 'none', $all, $dice, $isEnough);
 $made = array_sum($bare['balances']) - ACCOUNTS * OPENING;
 $lost = count(preg_grep('/^lost update/', $bare['wrong']));
-$what = number_format(abs($made) / 100, 2) . ($made < 0 ? ' has vanished' : ' has come from nowhere');
-echo "harm      $lost updates are lost, $what, and nobody got an error\n";
-$lost > 0 || $wrong[] = 'proof: without fences updates must be lost, and the checker must see it';
+say_counts('Transfer attempts', array_count_values(array_column($bare['tries'], 'outcome')));
+echo "  Lost updates: $lost. ";
+printf("The accounts now hold %s cents %s than they should.\n", number_format(abs($made)), $made < 0 ? 'less' : 'more');
+$lost > 0 || $wrong[] = 'inconclusive: no lost update was detected without fencing tokens';
 
 echo "\n";
 foreach (array_slice($wrong, 0, 20) as $what) {
-	echo "WRONG     $what\n";
+	echo "Problem: $what\n";
 }
-echo $wrong === [] ? "ok        with fences no cent was lost, and no late write was accepted\n" : 'WRONG     ' . count($wrong) . " things\n";
+echo $wrong === []
+	? "PASSED: With fencing tokens, every cent was accounted for and no stale write was accepted.\n"
+	: 'FAILED: ' . count($wrong) . " of the checks did not pass.\n";
 exit($wrong === [] ? 0 : 1);
