@@ -19,7 +19,7 @@ static php_redislock_lock *begin(zval *this, const char *method)
 
 	if (lock != NULL && lock->client->topology->turn == NULL) {
 		lock->busy = false;
-		zend_throw_error(redislock_ce_error, "RedisLock::%s(): a quorum has no shared locks", method);
+		zend_throw_error(redislock_ce_error, "RedisLock::%s(): a quorum does not support shared locks", method);
 		return NULL;
 	}
 	return lock;
@@ -120,7 +120,8 @@ static void construct(zend_object *object, const semaphore_arguments *arguments,
 		}
 	}
 	if (client->topology->turn == NULL) {
-		zend_value_error("A quorum has no semaphores: use a client with one server, a cluster or Sentinel");
+		zend_value_error("A quorum does not support semaphores; use a client for a single server, a "
+			"cluster or Sentinel");
 	} else if (arguments->limit < 1 || arguments->limit > LIMIT_MAX) {
 		zend_argument_value_error(2, "must be from 1 to %d", LIMIT_MAX);
 	} else if (arguments->weight < 1 || arguments->weight > arguments->limit) {
@@ -156,11 +157,12 @@ PHP_METHOD(RedisLock_Semaphore, __construct)
 		RETURN_THROWS();
 	}
 	if (php_redislock_lock_from(Z_OBJ_P(ZEND_THIS))->client != NULL) {
-		zend_throw_error(redislock_ce_error, "This RedisLock\\Semaphore is constructed already");
+		zend_throw_error(redislock_ce_error, "This RedisLock\\Semaphore has already been constructed");
 		RETURN_THROWS();
 	}
 	if (client != NULL && php_redislock_client_from(client)->core == NULL) {
-		zend_throw_error(redislock_ce_error, "The RedisLock\\Client was not constructed");
+		zend_throw_error(redislock_ce_error,
+			"The RedisLock\\Client cannot be used because its constructor has not run");
 		RETURN_THROWS();
 	}
 	construct(Z_OBJ_P(ZEND_THIS), &arguments, client == NULL ? NULL : php_redislock_client_from(client)->core);
@@ -185,7 +187,8 @@ PHP_METHOD(RedisLock_Client, semaphore)
 	ZEND_PARSE_PARAMETERS_END();
 
 	if (client == NULL) {
-		zend_throw_error(redislock_ce_error, "This RedisLock\\Client was not constructed");
+		zend_throw_error(redislock_ce_error,
+			"This RedisLock\\Client cannot be used because its constructor has not run");
 		RETURN_THROWS();
 	}
 	if (!php_redislock_read_label(7, arguments.given_label, arguments.renew_for != 0, &arguments.label)) {

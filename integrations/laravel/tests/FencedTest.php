@@ -196,7 +196,7 @@ final class FencedTest extends QueueTestCase
 		$this->workOnce('--tries=1');
 		$this->assertHeard('begun', 'a');
 		$this->assertSame(LostException::class, $this->assertHeard('failed', 'a')['problem']);
-		$this->assertStringContainsString('the time for which it was to be renewed (renewFor) is over', (string) file_get_contents($this->environment()['TEST_LOG']));
+		$this->assertStringContainsString('the automatic renewal period (renewFor) is over', (string) file_get_contents($this->environment()['TEST_LOG']));
 		$this->assertFree(self::NAME);
 	}
 
@@ -279,7 +279,7 @@ final class FencedTest extends QueueTestCase
 		$reports = $this->collectReports();
 		(new Fenced('a'))->handle(new FencedJob('a'), fn ($job) => [Cache::lock('a')->forceRelease(), $job->renewFence()]);
 		$this->assertCount(1, $reports);
-		$this->assertStringContainsString('not ours any more', $reports[0]->getMessage());
+		$this->assertStringContainsString('the lock has been lost', $reports[0]->getMessage());
 		$this->assertStringNotContainsString('had a TTL of', $reports[0]->getMessage());
 	}
 

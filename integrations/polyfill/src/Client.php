@@ -53,7 +53,8 @@ final class Client implements LockProvider
 
 	public function initializeQuorum(): void
 	{
-		throw new RedisLockError('This RedisLock\Client is not a quorum: one server needs no such step');
+		throw new RedisLockError('This RedisLock\Client is not a quorum client, so you do not need '
+			. 'to call initializeQuorum()');
 	}
 
 	public function forceRelease(string $name): bool

@@ -175,7 +175,7 @@ final class FakeClientTest extends TestCase
 				$this->pass($this->isReal ? 1.5 : 0.5);
 				$lock->checkpoint();
 			}, 5.0, INF));
-			$this->assertSame('Lock "a": it is not ours any more', $lost->getMessage());
+			$this->assertSame('Lock "a": the lock has been lost, and another process may now hold it', $lost->getMessage());
 			$this->assertSame([false, false], [$lock->isHeld(), $lock->wasInterrupted()]);
 		}
 	}

@@ -279,7 +279,7 @@ final class LockStoreTest extends TestCase
 	{
 		$store = new LockStore(new Client(['redis://127.0.0.1:1', 'redis://127.0.0.1:2', 'redis://127.0.0.1:3']), 30.0);
 		$this->expectException(RedisLockError::class);
-		$this->expectExceptionMessage('a quorum has no shared locks');
+		$this->expectExceptionMessage('a quorum does not support shared locks');
 		$store->saveRead($this->key());
 	}
 

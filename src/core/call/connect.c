@@ -61,7 +61,8 @@ static rl_connection *connect_to_server(rl_call *call, rl_connection *connection
 
 	if (call->in_passing && health != NULL && call->started < health->unreachable_until) {
 		rl_pool_drop(pool, connection);
-		rl_error_set(call->error, RL_CONNECTION, "%s: could not be reached a moment ago", call->server->display);
+		rl_error_set(call->error, RL_CONNECTION,
+			"%s: this server was skipped because it could not be reached a moment ago", call->server->display);
 		exchange->outcome = RL_UNSENT;
 		return NULL;
 	}

@@ -91,9 +91,9 @@ bool rl_prelude_read(rl_prelude *prelude, rl_call *call, int i, const rl_reply *
 	switch (prelude->commands[i]) {
 		case RL_PRELUDE_SLOTS:
 			return rl_masters_learn(call->client->masters, reply, call->server)
-				|| reject_server(prelude, call, "this server is in another cluster now");
+				|| reject_server(prelude, call, "this server now belongs to another cluster");
 		case RL_PRELUDE_ROLE:
-			return !rl_reply_says_replica(reply) || reject_server(prelude, call, "this server is a replica now");
+			return !rl_reply_says_replica(reply) || reject_server(prelude, call, "this server has become a replica");
 		case RL_PRELUDE_FENCE:
 			if (!rl_reply_number(reply, RL_REPLY_ROOT, 1, INT64_MAX, &prelude->fence)) {
 				prelude->fence = 0;

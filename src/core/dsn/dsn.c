@@ -80,7 +80,8 @@ static bool parse_scheme(rl_slice *address, rl_endpoint *endpoint, rl_error *err
 		return true;
 	}
 	return is_bare_host(*address)
-		|| rl_dsn_refuse(error, "must begin with redis://, rediss:// (TLS) or unix:// (a socket), or be host:port");
+		|| rl_dsn_refuse(error,
+			"the address must begin with redis://, rediss:// (TLS) or unix:// (a socket), or have the form host:port");
 }
 
 /* Whether the path after an empty host is Symfony's redis:///path/to/socket, rather than a database. */
@@ -95,7 +96,7 @@ static bool parse_location(rl_slice host, rl_slice path, rl_endpoint *endpoint, 
 
 	if (endpoint->kind == RL_ENDPOINT_UNIX && endpoint->host == NULL) {
 		return host.length == 0 ? rl_dsn_socket(path, endpoint, error) : rl_dsn_refuse(error,
-			"the path of a socket begins with '/': unix:///run/redis/redis.sock; in a password write %2F for '/'");
+			"a socket path must begin with '/', as in unix:///run/redis/redis.sock. In a password, write %2F for '/'");
 	}
 	if (host.length == 0 && endpoint->kind == RL_ENDPOINT_TCP && names_socket(path)) {
 		database = rl_dsn_skip(path, through_last(path, '/'));
@@ -135,7 +136,8 @@ static bool parse_parts(rl_slice address, rl_slice options, rl_endpoint *endpoin
 	bool fine;
 
 	if (endpoint->kind != RL_ENDPOINT_UNIX && rl_dsn_has(path, '@')) {
-		return rl_dsn_refuse(error, "an '@' behind a '/': in a password write %2F for '/', in a path %40 for '@'");
+		return rl_dsn_refuse(error,
+			"found an '@' after a '/'. Write %2F for '/' in a password, and %40 for '@' in a path");
 	}
 	/* In the path of a socket they would be part of the name. */
 	if (endpoint->kind != RL_ENDPOINT_UNIX && host.length > 0) {
@@ -155,11 +157,11 @@ static bool check_together(const rl_endpoint *endpoint, rl_error *error)
 	const char *problem = NULL;
 
 	if ((endpoint->cert == NULL) != (endpoint->key == NULL)) {
-		problem = "cert and key belong together";
+		problem = "cert and key must be used together";
 	} else if (endpoint->sentinel == NULL && (endpoint->sentinel_user != NULL || endpoint->sentinel_password != NULL)) {
-		problem = "sentinel_user and sentinel_password need sentinel, the name of the master";
+		problem = "sentinel_user and sentinel_password require the sentinel option, which names the master";
 	} else if (endpoint->sentinel_user != NULL && endpoint->sentinel_password == NULL) {
-		problem = "sentinel_user needs sentinel_password";
+		problem = "sentinel_user and sentinel_password must both be set to authenticate as a Sentinel user";
 	}
 	if (problem != NULL) {
 		rl_error_set(error, RL_INVALID, "DSN: the options %s", problem);
@@ -185,17 +187,20 @@ static bool parse_all(rl_slice dsn, rl_endpoint *endpoint, rl_error *error)
 	rl_slice address = rl_dsn_split(&options, '?');
 
 	if (rl_dsn_has(dsn, '\0')) {
-		return rl_dsn_refuse(error, "must not contain a NUL byte; save a file as UTF-8, not UTF-16");
+		return rl_dsn_refuse(error,
+			"the address must not contain a NUL byte. If it comes from a file, save that file as UTF-8, not UTF-16");
 	}
 	if (rl_dsn_has(dsn, '#')) {
-		return rl_dsn_refuse(error, "a '#' must be written %23; a comment needs a line of its own");
+		return rl_dsn_refuse(error,
+			"a '#' must be written as %23. If it starts a comment, move the comment to its own line");
 	}
 	if (!parse_scheme(&address, endpoint, error) || !parse_parts(address, options, endpoint, error)
 			|| !check_together(endpoint, error)) {
-		return rl_dsn_has(dsn, '\n') ? rl_dsn_refuse(error, "has a line break inside; write it on one line") : false;
+		return rl_dsn_has(dsn, '\n')
+			? rl_dsn_refuse(error, "the address contains a line break; write it on one line") : false;
 	}
 	if (endpoint->kind == RL_ENDPOINT_TLS && !rl_tls_available()) {
-		rl_error_set(error, RL_INVALID, "DSN: rediss:// needs TLS, and redislock has none: %s", rl_tls_library());
+		rl_error_set(error, RL_INVALID, "DSN: rediss:// needs TLS, which is not available: %s", rl_tls_library());
 		return false;
 	}
 	set_defaults(endpoint);

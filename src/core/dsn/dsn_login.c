@@ -31,7 +31,8 @@ static bool merge(char **to, const char *text, rl_error *error)
 		return copy(to, text, error);
 	}
 	return strcmp(*to, text) == 0
-		|| rl_dsn_refuse(error, "the user or password is given twice; write only redis://user:password@host");
+		|| rl_dsn_refuse(error,
+			"the user or password is given twice; specify each only once, as in redis://user:password@host");
 }
 
 static bool merge_login(rl_endpoint *endpoint, const char *user, const char *password, rl_error *error)
@@ -79,7 +80,8 @@ bool rl_dsn_login(rl_slice info, const rl_dsn_query *query, rl_endpoint *endpoin
 	}
 	if (endpoint->asks_login) {
 		return (user.length > 0 && password.data == NULL && endpoint->password == NULL)
-			|| rl_dsn_refuse(error, "with a login it names the user and no password: redis://user@host");
+			|| rl_dsn_refuse(error, "when you use a login callback, the DSN must include the user but no password, "
+				"as in redis://user@host");
 	}
 	if (endpoint->user == NULL || endpoint->password != NULL) {
 		return true;

@@ -87,7 +87,7 @@ bool rl_dsn_decode(rl_slice part, char **decoded, size_t *length, const char *wh
 		default:
 			rl_error_set(error, RL_INVALID,
 				"DSN: the %s is not percent-encoded correctly: '%%' must be followed by two hexadecimal digits%s",
-				what, length == NULL ? " and must not stand for a NUL byte" : "");
+				what, length == NULL ? ", and %00 (a NUL byte) is not allowed" : "");
 			return false;
 	}
 }
@@ -114,10 +114,11 @@ bool rl_dsn_database(rl_slice text, rl_endpoint *endpoint, rl_error *error)
 	const int earlier = endpoint->database;
 
 	if (!rl_dsn_integer(text, 0, 2147483647, &endpoint->database)) {
-		return rl_dsn_refuse(error, "the database must be a whole number of 0 or more: redis://host/0");
+		return rl_dsn_refuse(error, "the database must be a whole number of 0 or more, as in redis://host/0");
 	}
 	return earlier < 0 || earlier == endpoint->database
-		|| rl_dsn_refuse(error, "the database is given twice, with different numbers; keep one: redis://host/0");
+		|| rl_dsn_refuse(error,
+			"the database is given twice, with different numbers; specify it only once, as in redis://host/0");
 }
 
 bool rl_dsn_socket(rl_slice path, rl_endpoint *endpoint, rl_error *error)
@@ -127,11 +128,11 @@ bool rl_dsn_socket(rl_slice path, rl_endpoint *endpoint, rl_error *error)
 		return false;
 	}
 	if (endpoint->host[0] != '/' || endpoint->host[1] == '\0') {
-		rl_error_set(error, RL_INVALID, "DSN: the path of a socket begins with '/': unix:///run/redis/redis.sock");
+		rl_error_set(error, RL_INVALID, "DSN: a socket path must begin with '/', as in unix:///run/redis/redis.sock");
 		return false;
 	}
 	if (strlen(endpoint->host) > rl_socket_path_max()) {
-		rl_error_set(error, RL_INVALID, "DSN: the path of a socket can have at most %zu bytes",
+		rl_error_set(error, RL_INVALID, "DSN: a socket path must be at most %zu bytes long",
 			rl_socket_path_max());
 		return false;
 	}
@@ -148,13 +149,13 @@ bool rl_dsn_host(rl_slice text, rl_endpoint *endpoint, rl_error *error)
 		const char *after = end == NULL ? NULL : end + 1;
 
 		if (end == NULL || (after != text.data + text.length && *after != ':')) {
-			rl_error_set(error, RL_INVALID, "DSN: an IPv6 address is written in brackets: [::1]:6379");
+			rl_error_set(error, RL_INVALID, "DSN: an IPv6 address must be written in brackets, as in [::1]:6379");
 			return false;
 		}
 		host = rl_slice_make(text.data + 1, (size_t) (end - text.data - 1));
 		port = after == text.data + text.length ? NULL : after;
 		if (memchr(host.data, ':', host.length) == NULL) {
-			rl_error_set(error, RL_INVALID, "DSN: what is in brackets must be an IPv6 address");
+			rl_error_set(error, RL_INVALID, "DSN: a host in brackets must be an IPv6 address");
 			return false;
 		}
 	} else {
@@ -162,13 +163,13 @@ bool rl_dsn_host(rl_slice text, rl_endpoint *endpoint, rl_error *error)
 		if (port != NULL) {
 			host.length = (size_t) (port - text.data);
 			if (memchr(port + 1, ':', text.length - host.length - 1) != NULL) {
-				rl_error_set(error, RL_INVALID, "DSN: an IPv6 address is written in brackets: [::1]:6379");
+				rl_error_set(error, RL_INVALID, "DSN: an IPv6 address must be written in brackets, as in [::1]:6379");
 				return false;
 			}
 		}
 	}
 	if (host.length == 0 || host.length > 255) {
-		rl_error_set(error, RL_INVALID, "DSN: the host must have 1 to 255 characters: redis://host:port");
+		rl_error_set(error, RL_INVALID, "DSN: the host must be 1 to 255 characters long, as in redis://host:port");
 		return false;
 	}
 	if (port != NULL) {

@@ -88,7 +88,7 @@ static rl_request_outcome read_verdict(rl_request *vote, const rl_reply *reply, 
 		return RL_REQUEST_UNKNOWN;
 	}
 	if (question->refuse_yes && verdict == 1) {
-		rl_error_set(error, RL_SERVER, "%s: is in service already",
+		rl_error_set(error, RL_SERVER, "%s: this node is already in service",
 			question->client->nodes[vote->node].endpoint->display);
 		memcpy(error->code, "INSERVICE", sizeof("INSERVICE"));
 	}
@@ -201,7 +201,7 @@ static rl_status release(rl_call *call, const rl_keys *keys, rl_slice token, int
 	if (result->maybe_run && status == RL_NO) {
 		result->undecided = true;
 		rl_error_set_timeout(call->error, RL_UNCERTAIN,
-			"release was sent twice, and the first one may have released the lock");
+			"the release was sent twice, and the first attempt may already have released the lock");
 	}
 	result->maybe_run = status != RL_OK && status != RL_NO;
 	return status;
@@ -371,9 +371,11 @@ rl_status rl_quorum_initialize(const rl_client *client, rl_error *error)
 		rl_call_begin(&call, client, rl_runtime_now(client->runtime), 0, rl_slice_text(""), error);
 		status = ask(&call, &initializing, &question, &left_ms);
 	} else if (status == RL_OK) {
-		status = rl_error_set(error, RL_QUORUM, "the nodes are in service already: initializeQuorum() is for a new quorum");
+		status = rl_error_set(error, RL_QUORUM,
+			"the nodes are already in service; call initializeQuorum() only for a new quorum");
 	} else if (status == RL_QUORUM) {
-		rl_error_wrap(error, RL_QUORUM, "initializeQuorum() needs all nodes, and none of them in service", error);
+		rl_error_wrap(error, RL_QUORUM,
+			"initializeQuorum() requires that all nodes are reachable and that none is in service yet", error);
 	}
 	rl_buffer_free(&node_key);
 	return status;

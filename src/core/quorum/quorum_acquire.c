@@ -445,7 +445,7 @@ static rl_status own(rl_lock *lock, const rl_round *round)
 	valid_until = rl_lease_end(round->began, attempt->attach ? rl_tally_reached(&leases) : lock->lease_ms);
 	if (now(attempt) >= valid_until) {
 		return rl_error_set(round->call->error, RL_LOST,
-			"the lease of %.3f s had expired when a majority had granted it",
+			"the lease of %.3f s expired before a majority of the nodes had granted the lock; use a longer TTL",
 			(double) lock->lease_ms / RL_US_PER_MS);
 	}
 	if (!rl_lock_own(lock, attempt->token, attempt->chosen, round->call->process, attempt->fence, valid_until)) {
@@ -514,7 +514,8 @@ rl_status rl_quorum_try(rl_lock *lock, rl_call *call, const rl_slice *chosen, rl
 	attempt attempt = {.token = rl_slice_make(random, sizeof(random)), .chosen = chosen != NULL, .earlier = earlier};
 
 	if (!rl_token_make(call->runtime, random)) {
-		return rl_error_set(call->error, RL_SYSTEM, "the system has no random bytes for a token");
+		return rl_error_set(call->error, RL_SYSTEM,
+			"could not get random bytes from the operating system to generate an owner token");
 	}
 	attempt.order = order;
 	order->yielded = false;

@@ -207,7 +207,8 @@ static rl_status try_or_share(rl_lock *lock, rl_call *call, const rl_slice *chos
 	/* A failure within the wait does not replace the last try. */
 	if (failed != NULL && (failed->timed_out_at >= call->wait_until || now(call) < call->wait_until)) {
 		rl_call_note_delay(call);
-		return rl_error_wrap(call->error, RL_QUORUM, "nothing was sent, because another fiber has just failed",
+		return rl_error_wrap(call->error, RL_QUORUM,
+			"the command was not sent because a Redis call in another fiber has just failed",
 			&failed->error);
 	}
 	status = rl_quorum_try(lock, call, chosen, skips, &contest->earlier, &contest->order, &contest->ballot);

@@ -124,8 +124,9 @@ void rl_round_end(rl_round *round)
 
 rl_request_outcome rl_round_sits_out(const rl_node *node, int64_t left_ms, rl_error *error)
 {
-	rl_error_set(error, RL_SERVER, "%s: is new or lost its memory, sits out for %lld s; for a new deployment call "
-		"initializeQuorum()", node->endpoint->display, (long long) (left_ms / 1000 + (left_ms % 1000 != 0)));
+	rl_error_set(error, RL_SERVER, "%s: this node is new or may have lost data, so it sits out for %lld s before it "
+		"can grant locks; for a new deployment, call initializeQuorum()",
+		node->endpoint->display, (long long) (left_ms / 1000 + (left_ms % 1000 != 0)));
 	memcpy(error->code, "SITSOUT", sizeof("SITSOUT"));
 	return RL_REQUEST_NOT_RUN;
 }
@@ -157,7 +158,8 @@ rl_status rl_round_fail(rl_round *round)
 		if (rl_pipeline_is_working(node)) {
 			/* The round ended before this node answered. Its error says so, for readers of QuorumException::$errors. */
 			rl_error_set_timeout(rl_pipeline_error(node), node->requests->sent_at != 0 ? RL_UNCERTAIN : RL_CONNECTION,
-				"%s: had not answered yet when a majority became impossible", node->server->display);
+				"%s: this node had not answered yet when it became clear that no majority could be reached",
+				node->server->display);
 		}
 	}
 	for (int i = 0; i < tally->nodes; i++) {

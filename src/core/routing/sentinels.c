@@ -42,7 +42,7 @@ static void name_the_log_in(rl_error *error)
 
 	if (strcmp(error->code, "NOAUTH") == 0 || strcmp(error->code, "WRONGPASS") == 0) {
 		snprintf(error->message + used, sizeof(error->message) - used,
-			" (this is a Sentinel: its log-in is in the options sentinel_user and sentinel_password)");
+			" (this is a Sentinel; set its credentials with the options sentinel_user and sentinel_password)");
 	}
 }
 
@@ -62,7 +62,8 @@ static void read_answer(rl_sentinels *sentinels, int i, const rl_reply *reply)
 			&& rl_reply_number(reply, 1, 1, 65535, &port)) {
 		sentinels->named[i] = rl_masters_server(client->masters, rl_reply_text(reply, &reply->elements[0]), (int) port);
 	} else {
-		rl_error_set(&sentinels->error, RL_SERVER, "%s: this sentinel watches no master named \"%s\"", who,
+		rl_error_set(&sentinels->error, RL_SERVER,
+			"%s: this Sentinel monitors no master named \"%s\"; check the sentinel option in the DSN", who,
 			client->endpoint->sentinel);
 	}
 }

@@ -114,7 +114,7 @@ static void a_call_that_cannot_log_in_does_not_blame_the_node(void **state)
 	call.interruptible = false;
 	assert_int_equal(f->client->topology->renew(&call, &f->lock.keys, rl_slice_text("nobody"), 1000, &valid_until),
 		RL_NO);
-	assert_contains(f->process->nodes[2].error.message, "no login now");
+	assert_contains(f->process->nodes[2].error.message, "cannot authenticate");
 	assert_null(rl_pool_health(f->process->pool, endpoint));
 }
 

@@ -185,7 +185,7 @@ static void a_name_that_nobody_knows(void **state)
 	atomic_store(&answer_slow_names, true);
 	assert_int_equal(take(start("gone.slow"), &error), 0);
 	assert_int_equal(error.status, RL_CONNECTION);
-	assert_contains(error.message, "\"gone.slow\" cannot be looked up");
+	assert_contains(error.message, "could not resolve host \"gone.slow\"");
 	/* It is the name server's word. */
 	assert_false(is_known("gone.slow"));
 }
@@ -202,7 +202,7 @@ static void without_an_answer_the_last_one_serves(void **state)
 	assert_int_equal(take(start("redis.slow"), &error), 1);
 	assert_int_equal(take(start("redis.slow"), &error), 1);
 	assert_int_equal(take(start("never-seen.slow"), &error), 0);
-	assert_contains(error.message, "cannot be looked up");
+	assert_contains(error.message, "could not resolve host");
 }
 
 static void giving_up_before_and_after_the_answer(void **state)
@@ -446,7 +446,7 @@ static void a_connection_to_a_name_that_nobody_knows(void **state)
 	(void) state;
 	atomic_store(&answer_code, EAI_NONAME);
 	atomic_store(&answer_slow_names, true);
-	expect_failure(connection, RL_CONNECTION, "cannot be looked up");
+	expect_failure(connection, RL_CONNECTION, "could not resolve host");
 	rl_connection_close(connection);
 	rl_endpoint_release(endpoint);
 }

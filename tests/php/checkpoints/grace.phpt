@@ -50,7 +50,7 @@ $job = function () use ($server) {
 	$server->connect()->must('CLIENT', 'PAUSE', 60000);
 	idle(15000);
 };
-throws(LostException::class, fn () => $lock->guard($job, 600.0), 'at risk', 'about to end');
+throws(LostException::class, fn () => $lock->guard($job, 600.0), 'at risk', 'could not be renewed in time');
 same([true, true], [$lock->wasInterrupted(), $lock->isHeld()], 'the lease cuts the grace time short');
 done();
 --EXPECT--

@@ -30,7 +30,7 @@ foreach (KINDS as $kind) {
 			throw $lost;
 		}
 	};
-	throws(LostException::class, fn () => $lock->guard($job, grace: INF), $kind, 'Lock "job": it is not ours');
+	throws(LostException::class, fn () => $lock->guard($job, grace: INF), $kind, 'Lock "job": the lock has been lost');
 	same(['while held' => [false, false], 'another fiber' => false, 'clean-up' => [true, false]], $log, $kind);
 	same([false, false], [$lock->wasInterrupted(), stops($lock->checkpoint(...))], "$kind: after the callback");
 	same(false, $lock->synchronized(fn () => stops($lock->assertHeld(...)), 30.0, INF), "$kind: the next job");

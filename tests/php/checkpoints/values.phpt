@@ -27,7 +27,7 @@ $code = 'require ' . var_export(__DIR__ . '/constructs.inc', true) . ';
 $expected = $actual = [];
 foreach ($modes as $mode => $settings) {
 	$run = run_php($code, $settings);
-	$output = preg_replace('/^redislock: interruption is unsafe.*\n/m', '', $run['output'], -1, $logged);
+	$output = preg_replace('/^redislock: code cannot be interrupted safely.*\n/m', '', $run['output'], -1, $logged);
 	[$jit, $seen] = json_decode($output, true) ?? throw new RuntimeException("$mode: status $run[status], $output");
 	$doctor = tool(['doctor', '--json'], settings: ['redislock.interrupt' => '1'] + $settings, folder: __DIR__);
 	$hint = in_array('jit', array_column(json_decode($doctor['out'], true)['findings'], 'id'), true);

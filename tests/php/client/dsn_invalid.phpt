@@ -44,7 +44,7 @@ foreach (['redis://u:sec/ret@h', 'redis://:sec/ret@h:1/2', 'unix://:sec/ret@/run
 }
 throws(ValueError::class, fn () => new RedisLock\Client('redis://:sec,ret@h'), "a ',' in a password", 'write %2C');
 foreach (['redis://a:1,redis://b:2,redis://c:3', 'redis://a:1, unix:///b', 'unix:///a,unix:///b'] as $several) {
-	throws(ValueError::class, fn () => new RedisLock\Client([$several]), "several in one element: $several", 'an element of its own');
+	throws(ValueError::class, fn () => new RedisLock\Client([$several]), "several in one element: $several", 'must contain a single DSN');
 }
 foreach (['seed=d', 'sentinel=m', 'replicas=1'] as $option) {
 	throws(ValueError::class, fn () => new RedisLock\Client(["redis://a?$option", 'redis://b', 'redis://c']), "$option in a quorum", 'quorum of independent');

@@ -86,7 +86,7 @@ foreach (['acquire' => [1.0], 'attach' => ['token'], 'synchronized' => [fn () =>
 same([false, []], [$lock->isHeld(), $who()], 'nothing is left of that');
 foreach ([null, 7, '', [], ['app'], ['app', 'second', 'x'], ['user' => 'app', 'password' => 'second'], ['app', null], new stdClass(), true] as $nonsense) {
 	$password = $nonsense;
-	throws(TypeError::class, fn () => $lock->acquire(), 'nonsense: ' . get_debug_type($nonsense), 'must return the password, or an array of user and password');
+	throws(TypeError::class, fn () => $lock->acquire(), 'nonsense: ' . get_debug_type($nonsense), 'must return the password, or an array containing the user and password');
 }
 $password = 'second';
 check($lock->acquire() > 0, 'then it works');
@@ -108,7 +108,7 @@ $disconnect();
 same(true, $lock->release(), 'another lock under the login');
 $password = fn () => $lock->acquire() ? 'second' : 'first';
 $disconnect();
-throws(RedisLock\RedisLockError::class, fn () => $client($login)->lock('job')->acquire(), 'a login that needs itself', 'needs this login');
+throws(RedisLock\RedisLockError::class, fn () => $client($login)->lock('job')->acquire(), 'a login that needs itself', 'needs the same callback');
 
 // It suspends its fiber, and others go on.
 $password = fn () => Fiber::suspend() ?? 'second';

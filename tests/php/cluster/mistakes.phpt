@@ -14,13 +14,13 @@ $says = fn (string $part, string|array $dsn) => throws(RedisLock\FailureExceptio
 
 $server = RedisServer::start(tcp: true);
 $other = RedisServer::start(tcp: true);
-$says('the option seed is for the nodes of a cluster', $server->tcpDsn(path: "/?seed=127.0.0.1:$other->port"));
+$says('not part of a Redis Cluster, so remove the seed option', $server->tcpDsn(path: "/?seed=127.0.0.1:$other->port"));
 same(0, $server->connect()->must('DBSIZE') + $other->connect()->must('DBSIZE'), 'nothing was run there');
-$says('this is no Sentinel', $server->tcpDsn(path: '/?sentinel=locks'));
+$says('this server is not a Sentinel', $server->tcpDsn(path: '/?sentinel=locks'));
 
 $watched = new Watched();
 $says('?sentinel=NAME', $watched->sentinels[0]->tcpDsn());
-$says('watches no master named "other"', $watched->sentinels[0]->tcpDsn(path: '/?sentinel=other'));
+$says('monitors no master named "other"', $watched->sentinels[0]->tcpDsn(path: '/?sentinel=other'));
 
 $cluster = new Cluster(options: ['user' => ['app', 'on', '>s3cret', '~*', '&*', '+@all']]);
 $says('&seed=host:port', array_map(fn (RedisServer $node) => $node->tcpDsn('app:s3cret'), $cluster->nodes));

@@ -52,7 +52,7 @@ $lock = wait_until(function () use ($client, &$ttl): ?RedisLock {
 	$lock->acquire(30.0);
 	wait_until(fn () => !$lock->isHeld(), 'the lease is over');
 	$lost = throws(RedisLock\LostException::class, $lock->assertHeld(...), 'the lease is over');
-	return preg_match('/does not renew it|not ours any more/', (string) $lost?->getMessage()) ? null : $lock;
+	return preg_match('/could not be renewed|has been lost/', (string) $lost?->getMessage()) ? null : $lock;
 }, 'renewFor is over');
 lost(true, $lock->assertHeld(...), 'renewFor');
 done();

@@ -35,7 +35,7 @@ foreach ($lists as $list) {
 	foreach ([';', '; ', ' ', "\n"] as $separator) {
 		$text = implode($separator, $list);
 		foreach ([$text, [$text]] as $servers) {
-			$words = $native ? ["separated by ';' or a blank", 'quorum'] : ['quorum) need the extension'];
+			$words = $native ? ["separated by ';' or spaces", 'quorum'] : ['quorum needs the redislock'];
 			$error = throws(ValueError::class, fn () => new RedisLock\Client($servers), $text, ...$words);
 			check(!str_contains((string) $error?->getMessage(), 's3cret'), "$text: no password");
 		}

@@ -139,7 +139,7 @@ if ($pid === 0) {
 	exit(0);
 }
 same('result', $said, 'the parent had the lock to the end');
-same('result: Lock "job": this process was forked while its parent held it, and does not own it', $ask($ours), 'the child did not, and is told why');
+same('result: Lock "job": this process was forked while the lock was held, and only the parent process owns it', $ask($ours), 'the child did not, and is told why');
 pcntl_waitpid($pid, $status);
 done();
 ?>

@@ -133,7 +133,7 @@ for ($i = 0; $i < $rounds; $i++) {
 			}
 		});
 	} catch (RedisLock\LostException $thrown) {
-		$told += (int) !str_contains($thrown->getMessage(), 'when the callback returned');
+		$told += (int) !str_contains($thrown->getMessage(), 'before the callback returned');
 	}
 	while (ob_get_level() > 0 && ob_end_clean());
 	unset($thrown);

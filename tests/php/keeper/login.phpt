@@ -63,7 +63,7 @@ throws(
 	RedisLock\LostException::class,
 	fn () => $holders['lock']->guard(fn () => work(30.0)),
 	'without a connection or a valid credential the job is told',
-	'does not renew it',
+	'could not be renewed in time',
 );
 done();
 --EXPECT--

@@ -32,7 +32,7 @@ $race = function () use ($client, $lost, &$seen) {
 			$lock->synchronized(fn () => $lost($lock));
 			$seen['behind it']++;
 		} catch (RedisLock\LostException $thrown) {
-			$seen[str_contains($thrown->getMessage(), 'when the callback returned') ? 'at the end' : 'inside']++;
+			$seen[str_contains($thrown->getMessage(), 'before the callback returned') ? 'at the end' : 'inside']++;
 		}
 		random_int(0, 9) === 0 && work(0.02);
 	} catch (RedisLock\LostException) {

@@ -121,7 +121,7 @@ $code = <<<'PHP'
 	}
 	PHP;
 $said = (new Worker($code, $server->socket))->hear();
-check(str_contains($said, 'no thread'), 'no thread: it says so', said: $said);
+check(str_contains($said, 'could not start the background thread'), 'no thread: it says so', said: $said);
 same(0, $redis->must('EXISTS', lock_key('none')), 'and has taken nothing');
 foreach ([0.5, -1.0, NAN, INF, 1e9] as $bad) {
 	throws(ValueError::class, fn () => $client->lock('bad', 1.0, renewFor: $bad), 'renewFor ' . number($bad), 'renewFor');

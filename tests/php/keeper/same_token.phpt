@@ -15,7 +15,7 @@ $stale->acquire(token: 'web');
 // In one step, so that no renewal finds the lock free: this is what a successor's acquisition leaves.
 redis()->must('SET', fence_key('job'), $stale->fence() + 1);
 wait_until(fn () => !$stale->isHeld(), 'the stale holder is told');
-throws(RedisLock\LostException::class, $stale->assertHeld(...), 'the lock is lost', 'not ours');
+throws(RedisLock\LostException::class, $stale->assertHeld(...), 'the lock is lost', 'has been lost');
 
 $cluster = new Cluster();
 $client = $cluster->client(timeout: 20.0);

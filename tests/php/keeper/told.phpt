@@ -192,7 +192,7 @@ foreach ($cases as $name => $case) {
 		take_away('job');
 		return $callback();
 	};
-	throws(RedisLock\LostException::class, fn () => $lock->$method($run), "$method(), $name", 'Lock "job": it is not ours any more');
+	throws(RedisLock\LostException::class, fn () => $lock->$method($run), "$method(), $name", 'Lock "job": the lock has been lost, and another process may now hold it');
 	same($expected, $log, "$method(), $name: what was let finish");
 	same(false, $lock->isHeld(), "$method(), $name: lost");
 	unset($lock, $run);
@@ -259,7 +259,7 @@ $job = function () use (&$times, &$untold) {
 		}
 	}
 };
-throws(RedisLock\LostException::class, fn () => $client->lock('job', LEASE, renewFor: 600.0)->synchronized($job), 'and the end says it, too', 'we no longer owned it when the callback returned');
+throws(RedisLock\LostException::class, fn () => $client->lock('job', LEASE, renewFor: 600.0)->synchronized($job), 'and the end says it, too', 'the lock was lost before the callback returned');
 lasts(1.0, 5.0, $times[1] - $untold, 'a second for undoing');
 lasts(0.0, 1.0, $times[3] - $times[1], 'then at once');
 done();

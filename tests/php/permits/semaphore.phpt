@@ -54,9 +54,9 @@ foreach ([
 
 // A quorum has neither, and says so before it asks anybody.
 $quorum = new RedisLock\Client('unix:///a.sock,unix:///b.sock,unix:///c.sock');
-throws(ValueError::class, fn () => $quorum->semaphore('api', 5), 'a semaphore on a quorum', 'quorum has no semaphores', 'one server');
+throws(ValueError::class, fn () => $quorum->semaphore('api', 5), 'a semaphore on a quorum', 'quorum does not support semaphores', 'a single server');
 foreach (['acquireRead', 'upgrade', 'downgrade'] as $method) {
-	throws(RedisLock\RedisLockError::class, fn () => $quorum->lock('job')->$method(), "$method() on a quorum", 'quorum has no shared locks');
+	throws(RedisLock\RedisLockError::class, fn () => $quorum->lock('job')->$method(), "$method() on a quorum", 'quorum does not support shared locks');
 }
 done();
 ?>

@@ -16,7 +16,7 @@ $fences = [$a->acquireRead(), $b->acquireRead()];
 check($fences[1] > $fences[0] && $fences[0] > 0, 'two readers, each with a fence of its own', fences: $fences);
 same(null, $c->acquire(), 'no writer');
 same(null, redis()->must('SET', lock_key('job'), 'foreign', 'NX', 'PX', 1000), 'no other library');
-throws(RedisLock\RedisLockError::class, fn () => $a->acquireRead(), 'twice with one object', 'holds the lock already');
+throws(RedisLock\RedisLockError::class, fn () => $a->acquireRead(), 'twice with one object', 'already holds the lock');
 same([true, true], [$a->isHeld(), $a->renew(90.0)], 'a reader renews');
 between(60.0, 90.0, $a->remaining(), 'and has the new lease');
 same(true, $client->inspect('job')['held'], 'inspect() sees that it is held');

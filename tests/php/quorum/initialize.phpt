@@ -20,7 +20,7 @@ foreach ([3, 5] as $count) {
 	same(array_fill(0, $count, null), $states(), "$on: new servers know nothing");
 	$begin = hrtime(true);
 	foreach (['acquire()' => fn () => $client->lock('job')->acquire(), 'synchronized()' => fn () => $client->lock('job')->synchronized(fn () => print("called\n")), 'inspect()' => fn () => $client->inspect('job')] as $name => $call) {
-		$advice = 'for a new deployment call initializeQuorum()';
+		$advice = 'for a new deployment, call initializeQuorum()';
 		$error = throws(RedisLock\QuorumException::class, $call, "$on: a new quorum refuses $name", $advice);
 		preg_match('/' . SITS_OUT . ' (\d+) s/', show($error), $left);
 		between(180 - (hrtime(true) - $begin) / 1e9, 180, (int) ($left[1] ?? 0), "$on: $name: 180 s at first");
@@ -33,13 +33,13 @@ foreach ([3, 5] as $count) {
 	// One cannot be reached: no node is changed.
 	$before = $states();
 	$quorum->stop(1);
-	$error = throws(RedisLock\QuorumException::class, fn () => $quorum->client(timeout: 0.5)->initializeQuorum(), "$on: one hangs", 'needs all nodes');
+	$error = throws(RedisLock\QuorumException::class, fn () => $quorum->client(timeout: 0.5)->initializeQuorum(), "$on: one hangs", 'requires that all nodes');
 	check(isset($error->errors[$quorum->address(1)]), "$on: it is named", errors: array_keys($error->errors));
 	$quorum->cont(1);
 	usleep(50_000);
 	same($before, $states(), "$on: no node was changed");
 	$quorum->kill(1);
-	$error = throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: one is down", 'needs all nodes');
+	$error = throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: one is down", 'requires that all nodes');
 	same([$quorum->address(1)], array_keys($error->errors), "$on: and only that one is named");
 	$there = array_values(array_diff($quorum->all(), [1]));
 	same(array_values(array_diff_key($before, [1 => 0])), array_values($states($there)), "$on: no node was changed");
@@ -60,19 +60,19 @@ foreach ([3, 5] as $count) {
 
 	// Never again: a quorum that is in service has leases that are running.
 	$before = $states();
-	$error = throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: in service already", 'in service already');
+	$error = throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: in service already", 'already in service');
 	sort($all);
 	$named = array_keys($error->errors);
 	sort($named);
 	same($all, $named, "$on: each of them is named");
-	check(!array_filter($error->errors, fn ($each) => !$each instanceof RedisLock\ServerException || !str_contains($each->getMessage(), 'is in service already')), "$on: with the reason");
+	check(!array_filter($error->errors, fn ($each) => !$each instanceof RedisLock\ServerException || !str_contains($each->getMessage(), 'is already in service')), "$on: with the reason");
 	foreach ($quorum->all() as $i) {
 		// Also if all but one are new.
 		if ($i > 0) {
 			$quorum->look($i)->must('FLUSHALL');
 		}
 	}
-	$error = throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: one is in service", 'none of them in service');
+	$error = throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: one is in service", 'none is in service');
 	same([$quorum->address(0)], array_keys($error->errors), "$on: that one is named");
 	same($before[0], $states()[0], "$on: it is as it was");
 	foreach ($there = array_slice($quorum->all(), 1) as $i) {
@@ -83,7 +83,7 @@ foreach ([3, 5] as $count) {
 	array_map($quorum->endSitOut(...), array_slice($quorum->all(), 1));
 	$quorum->kill(2);
 	$quorum->boot(2);
-	throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: a new node among old ones", 'none of them in service');
+	throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: a new node among old ones", 'none is in service');
 	check($client->lock('other')->acquire() > 0, "$on: the others are a majority and go on");
 	same(null, $quorum->tokens('other')[2], "$on: without the new one");
 }

@@ -16,7 +16,7 @@ foreach ([0.01, 30.0, 60.0, 119.999, 120.0] as $ttl) {
 	same($ttl, (new RedisLock('job', $ttl, $client))->ttl, "$ttl s are allowed");
 }
 foreach ([120.001, 121.0, 3600.0, RedisLock::MAX_TTL] as $ttl) {
-	throws(ValueError::class, fn () => $client->lock('job', $ttl), "$ttl s are too long for lock()", 'at most 120 seconds on a quorum', 'renews');
+	throws(ValueError::class, fn () => $client->lock('job', $ttl), "$ttl s are too long for lock()", 'at most 120 seconds on a quorum', 'renew the lock');
 	throws(ValueError::class, fn () => new RedisLock('job', $ttl, $client), "$ttl s are too long for new RedisLock", 'Argument #2', '120 seconds');
 	throws(ValueError::class, fn () => $client->lock('job')->renew($ttl), "$ttl s are too long for renew()", 'Argument #1', '120 seconds');
 	throws(ValueError::class, fn () => $client->renew('job', 'token', $ttl), "$ttl s are too long for Client::renew()", 'Argument #3', '120 seconds');

@@ -7,7 +7,7 @@ declare(strict_types=1);
 require_once __DIR__ . '/../include/process.inc';
 
 /** What one node says of itself when it sits out. */
-const SITS_OUT = 'is new or lost its memory, sits out for';
+const SITS_OUT = 'this node is new or may have lost data, so it sits out for';
 
 final class Quorum
 {

@@ -19,7 +19,7 @@ $result = new stdClass();
 $lost = throws(RedisLock\LostException::class, fn () => $lock->synchronized(function (int $fence, RedisLock $lock) use ($outlive, $result) {
 	$outlive($lock);
 	return $result;
-}, 10.0), 'the lease is over', 'its lease had expired');
+}, 10.0), 'the lease is over', 'its lease expired');
 same($result, $lost->result, 'the result is in it');
 check(!$lost instanceof RedisLock\FailureException, 'that is not a failure of Redis');
 same(false, $lock->isHeld(), 'the lock is not held');
@@ -53,11 +53,11 @@ same(true, $other->release(), 'the new holder did not notice');
 throws(RedisLock\LostException::class, fn () => $lock->synchronized(function (int $fence, RedisLock $lock) {
 	client()->forceRelease('job');
 	same(false, $lock->renew(), 'it cannot be renewed');
-}), 'taken away and noticed by renew()', 'no longer owned');
+}), 'taken away and noticed by renew()', 'the lock was lost');
 
 // The message tells what became of it.
 $lock = client()->lock('job', 60.0);
-throws(RedisLock\LostException::class, fn () => $lock->synchronized(fn () => redis()->must('DEL', lock_key('job'))), 'it says so', 'no longer owned');
+throws(RedisLock\LostException::class, fn () => $lock->synchronized(fn () => redis()->must('DEL', lock_key('job'))), 'it says so', 'the lock was lost');
 
 // An exception of the callback always comes through unchanged, whatever became of the lease.
 $lock = client()->lock('job', 0.05);
@@ -94,7 +94,7 @@ $lock->acquire(10.0);
 $problem = throws(RedisLock\LostException::class, fn () => $lock->guard(function () use ($lock, $outlive) {
 	$outlive($lock);
 	return 'paid';
-}), 'guard() ends too late', 'its lease had expired when the callback returned');
+}), 'guard() ends too late', 'its lease expired before the callback returned');
 same('paid', $problem->result, 'with the result of the callback');
 $lock = client()->lock('short');
 $lock->acquire(10.0);

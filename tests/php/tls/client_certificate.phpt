@@ -26,7 +26,7 @@ foreach (['TLSv1.2', 'TLSv1.3', 'TLSv1.2 TLSv1.3'] as $versions) {
 	$before = $server->connect()->must('GET', '{test:job}:redislock:fence');
 
 	$bad = [
-		'without one' => [[], ['wants a certificate', 'cert and key']],
+		'without one' => [[], ['requires a client certificate', 'cert and key']],
 		'one of another authority' => [$foreign->options(), ['unknown ca']],
 		'an expired one' => [$expired->options(), ['certificate expired']],
 	];
@@ -74,17 +74,17 @@ $files = [
 	'a key that is not that of the certificate' => [['cert' => $ours->cert, 'key' => $foreign->key], ['key "', $foreign->key, 'mismatch']],
 	'a key where the certificate should be' => [['cert' => $ours->key, 'key' => $ours->key], ['cert "', $ours->key]],
 	'a certificate where the key should be' => [['cert' => $ours->cert, 'key' => $ours->cert], ['key "', $ours->cert]],
-	'a key with a pass phrase' => [$protected->options(), ['key "', $protected->key, 'pass phrase']],
+	'a key with a pass phrase' => [$protected->options(), ['key "', $protected->key, 'passphrase']],
 	'a folder' => [['cert' => '/', 'key' => '/'], ['cert "/"', 'regular file']],
 	'a certificate that is a pipe' => [['cert' => $pipe, 'key' => $ours->key], ["cert \"$pipe\"", 'regular file']],
 	'a key that is a pipe' => [['cert' => $ours->cert, 'key' => $pipe], ["key \"$pipe\"", 'regular file']],
 	'an authority that is a pipe' => [['cafile' => $pipe], ["cafile \"$pipe\"", 'regular file']],
 ];
 foreach ($files as $what => [$options, $words]) {
-	throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, $options + $trust)))->lock('job')->acquire(), $what, 'cannot be set up', ...$words);
+	throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, $options + $trust)))->lock('job')->acquire(), $what, 'could not set up TLS', ...$words);
 }
 foreach (['cert' => $ours->cert, 'key' => $ours->key] as $name => $file) {
-	throws(ValueError::class, fn () => new RedisLock\Client(tls_dsn($server, [$name => $file])), "$name alone", 'cert and key belong together');
+	throws(ValueError::class, fn () => new RedisLock\Client(tls_dsn($server, [$name => $file])), "$name alone", 'cert and key must be used together');
 }
 check(!function_exists('openssl_error_string') || openssl_error_string() === false, 'no error is left for the application to find');
 done();

@@ -86,7 +86,7 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	$redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
 	$renewed = $ca->issue('DNS:elsewhere.example');
 	replace_certificate($redis, $renewed);
-	throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(), "$version: another certificate, and not one for us", 'not accepted');
+	throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(), "$version: another certificate, and not one for us", 'was rejected');
 }
 done();
 ?>

@@ -39,7 +39,7 @@ $stalled->signal('STOP');
 $short = new RedisLock\Client(array_map(fn (string $dsn) => str_replace('connect_timeout=20', 'connect_timeout=1', $dsn), $dsns), prefix: 'test:', timeout: 1.0);
 $thrown = throws(RedisLock\QuorumException::class, fn () => $short->lock('job')->acquire(), 'two of five');
 $errors = array_map(fn (Throwable $error) => $error->getMessage(), $thrown instanceof RedisLock\QuorumException ? $thrown->errors : []);
-check(str_contains($errors["127.0.0.1:{$nodes[1]->port}"] ?? '', 'not accepted'), 'the certificate is named as the reason', errors: $errors);
+check(str_contains($errors["127.0.0.1:{$nodes[1]->port}"] ?? '', 'was rejected'), 'the certificate is named as the reason', errors: $errors);
 check(isset($errors["127.0.0.1:{$nodes[0]->port}"], $errors["127.0.0.1:$stalled->port"]), 'and so are the other two', errors: $errors);
 $stalled->signal('CONT');
 $last = $fence;

@@ -57,28 +57,28 @@ unset($server);
 
 foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	$server = $open($good, ['tls-protocols' => $version]);
-	$refused($server, ['cafile' => $other->file, 'connect_timeout' => 20], "$version: signed by somebody else", ['certificate', 'not accepted']);
-	$refused($server, ['connect_timeout' => 20], "$version: the system does not know that authority", ['certificate', 'not accepted']);
-	$refused($server, $trust, "$version: a host name that it has not", ['certificate', 'not accepted', 'localhost'], 'localhost');
-	$refused($server, $trust + ['peer_name' => 'elsewhere.example'], "$version: another peer_name", ['certificate', 'not accepted', 'elsewhere.example']);
-	$refused($server, $trust + ['peer_name' => '127.0.0.2'], "$version: another address", ['certificate', 'not accepted', '127.0.0.2']);
-	$refused($server, $trust + ['peer_name' => 'a.b.wild.example'], "$version: a wildcard is one label", ['not accepted', 'a.b.wild.example']);
+	$refused($server, ['cafile' => $other->file, 'connect_timeout' => 20], "$version: signed by somebody else", ['certificate', 'was rejected']);
+	$refused($server, ['connect_timeout' => 20], "$version: the system does not know that authority", ['certificate', 'was rejected']);
+	$refused($server, $trust, "$version: a host name that it has not", ['certificate', 'was rejected', 'localhost'], 'localhost');
+	$refused($server, $trust + ['peer_name' => 'elsewhere.example'], "$version: another peer_name", ['certificate', 'was rejected', 'elsewhere.example']);
+	$refused($server, $trust + ['peer_name' => '127.0.0.2'], "$version: another address", ['certificate', 'was rejected', '127.0.0.2']);
+	$refused($server, $trust + ['peer_name' => 'a.b.wild.example'], "$version: a wildcard is one label", ['was rejected', 'a.b.wild.example']);
 	$refused($server, ['cafile' => "$folder->path/none.pem"], "$version: no such cafile", ['cafile', "$folder->path/none.pem", 'No such file']);
 	$refused($server, ['cafile' => $good->key], "$version: a cafile without certificates", ['cafile', $good->key]);
 	$refused($server, ['capath' => "$folder->path/none"], "$version: no such capath", ['capath', "$folder->path/none", 'No such file']);
 	$server = $open($ca->issue('IP:127.0.0.1', expired: true), ['tls-protocols' => $version]);
-	$refused($server, $trust, "$version: expired", ['not accepted', 'expired']);
+	$refused($server, $trust, "$version: expired", ['was rejected', 'expired']);
 	$self = $ca->selfSigned('IP:127.0.0.1');
 	$server = $open($self, ['tls-protocols' => $version]);
-	$refused($server, $trust, "$version: self-signed", ['not accepted', 'self-signed']);
+	$refused($server, $trust, "$version: self-signed", ['was rejected', 'self-signed']);
 	$works($server, ['cafile' => $self->cert, 'connect_timeout' => 20], "$version: self-signed, and trusted by name", credentials: '');
 }
 
 // One that is trusted by one client is not by another: they share no connection.
 $server = $open($good);
 $works($server, $trust, 'with the right authority', credentials: '');
-throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, ['cafile' => $other->file, 'connect_timeout' => 20])))->lock('job')->acquire(), 'with the wrong one, after that', 'not accepted');
-throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, $trust + ['peer_name' => 'x'])))->lock('job')->acquire(), 'with a wrong name, after that', 'not accepted');
+throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, ['cafile' => $other->file, 'connect_timeout' => 20])))->lock('job')->acquire(), 'with the wrong one, after that', 'was rejected');
+throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, $trust + ['peer_name' => 'x'])))->lock('job')->acquire(), 'with a wrong name, after that', 'was rejected');
 check(!function_exists('openssl_error_string') || openssl_error_string() === false, 'no error is left for the application to find');
 done();
 ?>
