@@ -180,6 +180,17 @@ final class FakeClientTest extends TestCase
 		}
 	}
 
+	#[DataProvider('kinds')]
+	public function testGuardDoesNotCallAForcedReleaseAnExpiry(string $kind): void
+	{
+		$client = $this->client($kind);
+		$lock = $client->lock('a', 600.0);
+		$lock->acquire();
+		$lose = fn () => [$client->forceRelease('a'), $lock->renew()];
+		$lost = $this->assertThrows(LostException::class, fn () => $lock->guard($lose));
+		$this->assertStringContainsString('the lock was lost before the callback returned', $lost->getMessage());
+	}
+
 	public function testAnOutageIsNotBackdated(): void
 	{
 		$now = new \DateTime();
