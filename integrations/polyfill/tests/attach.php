@@ -1,0 +1,41 @@
+<?php
+
+/*
+ * After a lost reply, attach() must not claim that nothing was sent. tests/php/faults/attach_again.phpt checks this
+ * on phpredis, which throws an UncertainException here anyway. Only Predis shows whether Call remembers the lost reply.
+ */
+declare(strict_types=1);
+
+require __DIR__ . '/../../../tests/php/include/fault_proxy.inc';
+
+$server = RedisServer::start();
+$direct = $server->client(prefix(), timeout: 10.0);
+$proxy = FaultProxy::before($server);
+$first = $direct->lock('job', 600.0);
+$first->acquire();
+
+// The attach runs and loses its reply. Its repeat finds the lock gone, and then Redis cannot be reached.
+$proxy->onReply('attach', 'cut');
+$proxy->onCommand('attach', 'hold', skip: 1);
+putenv('TEST_PHP_EXTRA_ARGS=' . getenv('TEST_PREDIS'));
+$worker = new Worker(<<<'PHP'
+	[$autoload, $dsn, $token] = $argument;
+	require $autoload;
+	try {
+		tell((new RedisLock\Client($dsn, prefix(), timeout: 30.0))->lock('job')->attach($token));
+	} catch (RedisLock\FailureException $failure) {
+		tell($failure::class);
+	}
+	PHP, [__DIR__ . '/../vendor/autoload.php', $proxy->dsn(), $first->detach()]);
+$proxy->waitHeld(1);
+// While the worker is stopped, both the reply and the end of the connection arrive.
+$worker->signal('STOP');
+$direct->forceRelease('job');
+$proxy->release();
+$proxy->waitQuiet();
+$proxy->deafen();
+$proxy->hangUp();
+$worker->signal('CONT');
+same(RedisLock\UncertainException::class, $worker->hear(), 'it does not claim that nothing was sent');
+done();
+exit(Checks::$failed > 0 ? 1 : 0);
