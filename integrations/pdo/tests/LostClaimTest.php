@@ -123,7 +123,7 @@ final class LostClaimTest extends TestCase
 			$job->run($enter, 'SELECT 1');
 			$this->other->exec('DELETE FROM tenant.redislock_fences');
 			$job->reconnect($this->server->connect());
-			$this->assertFails(StaleFenceException::class, 'recorded is missing', fn () => $job->run($enter, 'SELECT 1'));
+			$this->assertFails(StaleFenceException::class, 'holder recorded', fn () => $job->run($enter, 'SELECT 1'));
 		} finally {
 			$this->other->exec("DROP SCHEMA tenant$cascade");
 		}

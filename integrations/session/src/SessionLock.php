@@ -203,7 +203,7 @@ final class SessionLock
 		$permit = $this->maxWaiters === null ? null : $this->takePermit($name, $this->maxWaiters);
 		if ($lock->acquire($this->wait) === null) {
 			throw new SessionBusyException(
-				"The session did not start: it was still locked by another request after $this->wait s ($name)",
+				"The session did not start: it was still locked after $this->wait s ($name)",
 			);
 		}
 	}
@@ -219,8 +219,8 @@ final class SessionLock
 		);
 		if ($permit?->acquire() === null) {
 			throw new SessionBusyException(
-				'The session did not start: it is locked by another request, '
-					. "and no more requests may wait because maxWaiters is $limit ($name)",
+				"The session did not start: it is locked, and maxWaiters is $limit, "
+					. "so no more requests may wait for it ($name)",
 			);
 		}
 		return $permit;

@@ -136,13 +136,13 @@ foreach (['close,pause' => [], 'pause' => ['peek' => 1], 'abort,pause' => []] as
 // Refusals.
 [$finish] = $site->pause($id = $site->visit(), 'add,pause');
 $reply = $site->get($id, 'add', options(wait: 0.05, failOpen: true));
-contains(BUSY . ': it was still locked by another request after 0.05 s', $reply->body, 'a wait runs out, even with failOpen');
+contains(BUSY . ': it was still locked after 0.05 s', $reply->body, 'a wait runs out, even with failOpen');
 same(null, $reply->cookie, 'and keeps the cookie');
 contains('maxWaiters is 0', $site->get($id, 'add', options(maxWaiters: 0))->body, 'nobody may wait');
 $waiters = array_map(fn () => $site->send($id, 'add', options(maxWaiters: 3)), range(1, 3));
 $permits = fn () => count($client->inspect(session_lock($id) . ':waiters:3')['holders'] ?? []);
 wait_until(fn () => $permits() === 3, 'three wait', 60.0);
-contains(BUSY . ': it is locked by another request, and no more requests may wait because maxWaiters is 3', $site->get($id, 'add', options(maxWaiters: 3))->body, 'a 4th');
+contains(BUSY . ': it is locked, and maxWaiters is 3', $site->get($id, 'add', options(maxWaiters: 3))->body, 'a 4th');
 $finish();
 array_map($site->reply(...), $waiters);
 same('5', $site->get($id, '')->body, 'those who waited are served');
