@@ -19,7 +19,7 @@ local ends = state and string.sub(state, 1, 7) == 'shared:' and redis.call('ZSCO
 local ours = state == ARGV[1] or ends and tonumber(ends) >= ms
 if ours and ARGV[5] then
 	--include lib/last_turn.lua
-	ours = is_same_holder(ARGV[5], ends, ARGV[2])
+	ours = confirm_holder(ARGV[5], state ~= ARGV[1], ARGV[2])
 end
 if not ours then
 	require_master(KEYS[1])

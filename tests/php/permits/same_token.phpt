@@ -21,6 +21,8 @@ $other = $direct->lock('long', 60.0);
 same([true, true], [$other->acquireRead() > 0, $reader->renew(1000.0)], "a later reader's fence is not a successor's");
 $left = $server->connect()->must('PTTL', side_key(lock_key('long'), 'attach'));
 check($left > 900_000, 'a renewal extends the record of the downgrade');
+$server->connect()->must('DEL', side_key(lock_key('long'), 'attach'));
+same(true, $reader->renew(), 'a reader keeps its lock if a moving slot or an eviction hides that record');
 same([true, true], [$other->release(), $reader->upgrade() > 0], 'it upgrades when it is alone');
 same([true, true], [$other->attach($reader->detach()) > 0, $other->release()], 'and hands the lock on');
 
@@ -67,4 +69,4 @@ foreach (['upgrade', 'downgrade'] as $turn) {
 }
 done();
 --EXPECT--
-97 checks passed
+98 checks passed
