@@ -24,8 +24,8 @@ final class QuorumCheck implements Check
 			yield Finding::hint(
 				'even-quorum',
 				null,
-				count($patient->context->servers()) . ' nodes tolerate no more failures than a quorum with one '
-					. 'node fewer',
+				'a quorum of ' . count($patient->context->servers()) . ' nodes tolerates no more failures than '
+					. 'it would with one node fewer',
 				'Add or remove a node so that the quorum has an odd number of them.',
 			);
 		}

@@ -59,7 +59,7 @@ final class FencingLockTest extends TestCase
 		$this->assertStringContainsString('acquire it first', $refresh($lock));
 		$this->assertTrue($lock->acquire());
 		Eventually::true('the lease ends', fn () => !$this->client->inspect($this->name())['held']);
-		$this->assertStringContainsString('has expired, or was released by force. It is now free', $refresh($lock));
+		$this->assertStringContainsString('has expired, or was deleted from Redis. It is now free', $refresh($lock));
 
 		$this->assertTrue($lock->acquire());
 		$other = $this->lock();
