@@ -10,7 +10,7 @@ use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
 
-/** A failover of the database recorded is missing of a running job. */
+/** A failover of the database has lost the claim of a running job. */
 final class LostClaimTest extends DatabaseTestCase
 {
 	private const WRITE = 'UPDATE counters SET n = n + 1';
