@@ -398,7 +398,7 @@ void php_redislock_print_stats(void)
 		return;
 	}
 	read = read_values();
-	php_info_print_table_header(2, "Counter", "Value since the start, of all processes that share it");
+	php_info_print_table_header(2, "Counter", "Total since startup, across the processes that share it");
 	for (int j = 0; j < RL_COUNTERS; j++) {
 		print_number(counters[j].name, counters[j].kind, read->total.counters[j]);
 	}
