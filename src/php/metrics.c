@@ -21,6 +21,7 @@ typedef struct histogram_kind {
 	const char *help;
 } histogram_kind;
 
+/* Do not reword a HELP text. If the files of two workers disagree on it, node_exporter drops the metric from one. */
 static const char error_help[] = "Calls that failed, by the kind of their exception.";
 
 static const counter_kind counters[RL_COUNTERS] = {
@@ -393,7 +394,8 @@ void php_redislock_print_stats(void)
 
 	php_info_print_table_start();
 	if (php_redislock_stats == NULL) {
-		php_info_print_table_row(2, "Counters", REDISLOCK_G(stats) ? "off since the process started" : "off (redislock.stats)");
+		php_info_print_table_row(2, "Counters", REDISLOCK_G(stats)
+			? "off (redislock.stats was off at startup, or the counters could not be allocated)" : "off (redislock.stats)");
 		php_info_print_table_end();
 		return;
 	}

@@ -86,8 +86,8 @@ bool rl_call_find_master(rl_call *call)
 	/* The answers are as old as the question. */
 	rl_masters_want_sentinels(call->client->masters, moment);
 	if (master == NULL) {
-		rl_error_wrap(call->error, sentinels.error.status,
-			"could not get the master's address from any Sentinel", &sentinels.error);
+		rl_error_wrap(call->error, sentinels.error.status, "could not get the master's address from any Sentinel",
+			&sentinels.error);
 		memcpy(call->error->code, sentinels.error.code, sizeof(call->error->code));
 		rl_call_note_delay(call);
 		return false;

@@ -80,7 +80,8 @@ bool rl_dsn_login(rl_slice info, const rl_dsn_query *query, rl_endpoint *endpoin
 	}
 	if (endpoint->asks_login) {
 		return (user.length > 0 && password.data == NULL && endpoint->password == NULL)
-			|| rl_dsn_refuse(error, "when you use a login callback, the DSN must include the user but no password, "
+			|| rl_dsn_refuse(error,
+				"when you use a login callback, the DSN must include the user but no password, "
 				"as in redis://user@host");
 	}
 	if (endpoint->user == NULL || endpoint->password != NULL) {

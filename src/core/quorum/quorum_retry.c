@@ -208,8 +208,7 @@ static rl_status try_or_share(rl_lock *lock, rl_call *call, const rl_slice *chos
 	if (failed != NULL && (failed->timed_out_at >= call->wait_until || now(call) < call->wait_until)) {
 		rl_call_note_delay(call);
 		return rl_error_wrap(call->error, RL_QUORUM,
-			"the command was not sent because a Redis call in another fiber has just failed",
-			&failed->error);
+			"the command was not sent because a Redis call in another fiber has just failed", &failed->error);
 	}
 	status = rl_quorum_try(lock, call, chosen, skips, &contest->earlier, &contest->order, &contest->ballot);
 	if (status == RL_QUORUM && call->scheduled != NULL) {
