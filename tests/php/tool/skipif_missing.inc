@@ -4,5 +4,5 @@ declare(strict_types=1);
 
 require_once __DIR__ . '/where.inc';
 if (!is_file(tool_program())) {
-	die('skip bin/redislock is not beside the tests: set REDISLOCK_TOOL to its path');
+	die('skip bin/redislock is not beside the tests: set REDISLOCK_TOOL to it, and REDISLOCK_MAN to its man page');
 }
