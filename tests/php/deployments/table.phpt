@@ -29,7 +29,8 @@ $scratch = RedisServer::start();
 $quorum = new RedisLock\Client(array_map(fn (int $i) => "unix://$scratch->dir/$i", range(1, 3)));
 foreach (['plain', 'renewFor'] as $mode) {
 	$acquire = fn (string $kind) => fn () => (new Hold($quorum, "$kind/$mode", ['job'], 10.0))->acquire(0.0);
-	throws(RedisLock\RedisLockError::class, $acquire('shared'), "shared/$mode", 'a quorum does not support shared locks');
+	$unsupported = 'a quorum does not support shared locks';
+	throws(RedisLock\RedisLockError::class, $acquire('shared'), "shared/$mode", $unsupported);
 	throws(ValueError::class, $acquire('semaphore'), "semaphore/$mode", 'a quorum does not support semaphores');
 }
 

@@ -44,7 +44,8 @@ foreach ($sequels as $next => $go) {
 	$client->forceRelease('forgets');
 	$lock->renew();
 	$lost = throws(LostException::class, $lock->assertHeld(...), "another $next");
-	same('Lock "forgets": the lock has been lost, and another process may now hold it', $lost?->getMessage(), "another $next: the message");
+	$expected = 'Lock "forgets": the lock has been lost, and another process may now hold it';
+	same($expected, $lost?->getMessage(), "another $next: the message");
 }
 
 // Redis repeats the arguments of a command that it does not know.
