@@ -140,7 +140,7 @@ final class StoreTest extends ApplicationTestCase
 		$this->assertSame([0, 1], [$tool('inspect', '--test', 'invoice:17')->wait(), $tool('inspect', '--test', 'invoice:18')->wait()]);
 		$help = $tool();
 		$this->assertSame(64, $help->wait());
-		$this->assertStringContainsString('list the locks', $help->output());
+		$this->assertStringContainsString('list locks with their holders', $help->output());
 
 		// Ctrl-C reaches both processes, and the tool decides what it means.
 		$watch = $tool('watch', 'invoice:17');
