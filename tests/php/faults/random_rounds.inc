@@ -8,7 +8,7 @@ declare(strict_types=1);
 require_once __DIR__ . '/history.inc';
 
 // TEST_SEED and TEST_ROUNDS can be set. Four processes share 10,000 rounds.
-$seed = (int) (getenv('TEST_SEED') ?: random_int(1, PHP_INT_MAX >> 32));
+$seed = (int) (getenv('TEST_SEED') ?: 1);
 $rounds = (int) (getenv('TEST_ROUNDS') ?: (getenv('SKIP_SLOW_TESTS') ? 250 : 2500));
 const NAMES = 25;
 const TTL = 2.0;

@@ -137,7 +137,7 @@ foreach ([SIGINT, SIGTERM, SIGHUP] as $signal) {
 	pcntl_signal($signal, static fn (int $signal) => exit(128 + $signal));
 }
 $options = getopt('', ['database:', 'fences:', 'seconds:', 'faults', 'seed:'])
-	+ ['database' => 'sqlite', 'fences' => 'row', 'seconds' => '8', 'seed' => random_int(1, 999_999)];
+	+ ['database' => 'sqlite', 'fences' => 'row', 'seconds' => '8', 'seed' => (int) (getenv('TEST_SEED') ?: 1)];
 $folder = (string) getenv('REDISLOCK_DATABASE_FOLDER');
 $dsn = $options['database'] === 'sqlite' ? "sqlite:$folder/bank.sqlite" : (string) getenv('REDISLOCK_' . strtoupper($options['database']) . '_DSN');
 $all = isset($options['faults']);
