@@ -27,6 +27,7 @@ run_docs() {
 	if wanted "docs: an unchecked acquire() is found"; then
 		find_unchecked_acquire "${options[@]}"
 	fi
+	[ -z "$everyday" ] || return 0
 	for database in sqlite ${TEST_LONG:+pgsql mysql}; do
 		case $database in
 			pgsql) options+=(-d extension=pdo_pgsql) ;;

@@ -63,6 +63,7 @@ is_chosen() {
 	[[ $name != deployments/* || -n ${TEST_DEPLOYMENTS:-} ]] || return 1
 	[[ -z ${TEST_WITHOUT:-} || ! tests/php/$name =~ $TEST_WITHOUT ]] || return 1
 	if [[ -n ${TEST_SLOW:-} && ! $name =~ $TEST_SLOW ]] && grep -qF skipif_slow.inc "$file"; then return 1; fi
+	if [ -n "${everyday:-}" ] && grep -qxF "$name" "$root/tests/slowest"; then return 1; fi
 	case $part in
 		timed) is_timed "$file" || return 1 ;;
 		untimed) ! is_timed "$file" || return 1 ;;

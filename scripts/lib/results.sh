@@ -81,7 +81,7 @@ group() {
 	printf '   %6s %9s  %s\n' $((SECONDS - start)) $used "$title" >>"$results.times"
 }
 
-# The last lines of the run. Fails if anything failed or nothing ran.
+# summary [COMMAND]: the last lines of the run, which include what COMMAND prints. Fails if anything failed or nothing ran.
 summary() {
 	local passed failed skipped
 	passed=$(count PASS) failed=$(count FAIL) skipped=$(count SKIP)
@@ -94,6 +94,7 @@ summary() {
 		cat "$results.times"
 		printf '   %6s %9s  %s\n' $SECONDS "$(processor_seconds $$)" "the whole run"
 	fi
+	"$@"
 	if [ "$failed" -gt 0 ]; then
 		printf '== failed\n'
 		[ ! -f "$results.output" ] || sed 's/^ */   | /' "$results.output"
