@@ -13,9 +13,25 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  everything:
-    name: Everything (Debian 12)
+  groups:
+    name: Debian 12 (${{ matrix.groups }})
     runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        # `scripts/test --group tree` checks that these lines have each group of .ci/run exactly once.
+        include:
+          - groups: timed docs tree ops harness polyfill
+          # The coverage is that of unit and asan, and phpt leaves out the tests that asan makes redundant.
+          - groups: phpt unit asan coverage
+          - groups: matrix
+          - groups: integrations
+          - groups: releases
+          - groups: install demo
+          - groups: lint tooling
+          - groups: simulation valgrind sweep fuzz
+    env:
+      COMPOSER_CACHE_DIR: /var/cache/composer
     # Network namespaces, iptables and a root of Debian 13 are made by the tests.
     container:
       image: debian:12
@@ -33,8 +49,14 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - name: Run everything
-        run: .ci/run
+      - uses: actions/cache@v5
+        with:
+          path: ${{ env.COMPOSER_CACHE_DIR }}/files
+          # The tests take the newest versions and have no lock files, so each run adds to the previous run's cache.
+          key: composer-${{ strategy.job-index }}-${{ github.run_id }}
+          restore-keys: composer-${{ strategy.job-index }}-
+      - name: Test
+        run: .ci/run ${{ matrix.groups }}
 
   linux:
     name: Linux (${{ matrix.image }})
