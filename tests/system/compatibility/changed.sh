@@ -6,7 +6,7 @@
 changed_tests() (
 	local new=$2 package=$3 tests=integrations/$3/tests file
 	cd "$1" || exit
-	is_changed() { ! cmp -s "$1" "$new/$1" && ! is_restyled "$1" "$new"; }
+	is_changed() { ! cmp -s "$1" "$new/$1" && ! keeps_checks "$1" "$new/$1" "$tests" && ! is_restyled "$1" "$new"; }
 	{
 		while read -r file; do
 			if is_changed "$file"; then users_of "$file" "$tests"; fi
@@ -18,6 +18,18 @@ changed_tests() (
 		done
 	} | sed 's|.*/||; s/\.php$//' | sort -u
 )
+
+# keeps_checks OLD-FILE NEW-FILE FOLDER: whether today's tests still run all that the old file checked.
+keeps_checks() {
+	[ -f "$2" ] || return 1
+	# shellcheck disable=SC2154 # $root comes from scripts/lib/common.sh
+	case ${1##*/} in
+		# It has only gained lines, such as a package that a new test needs.
+		composer.json) ! grep -q '^<' <(diff <(sed 's/,$//' "$1") <(sed 's/,$//' "$2")) ;;
+		[[:upper:]]*.php) "$(php_binary)" "$root/tests/system/compatibility/keeps_checks.php" "$@" >&2 ;;
+		*) return 1 ;;
+	esac
+}
 
 # is_restyled FILE NEW-TREE: whether the whole difference is one commit that has changed only the form,
 # which includes the name of the file.
