@@ -18,8 +18,14 @@ final class ToolHelp
 		$words = array_values((array) ($_SERVER['argv'] ?? []));
 		$position = array_search('redislock', $words, true);
 		$names = $position === false ? [] : (preg_grep('/^[a-z]/', array_slice($words, $position + 1)) ?: []);
-		return ($names === [] ? '' : self::fromTool(reset($names)))
-			?: "Run `$console redislock help` to list the commands, or `$console redislock help COMMAND` for details.";
+		// A word before the command may be the value of an option, as in `--env prod ls`.
+		foreach ($names as $name) {
+			$help = self::fromTool($name);
+			if (str_contains($help, "usage: redislock $name")) {
+				return $help;
+			}
+		}
+		return "Run `$console redislock help` to list the commands, or `$console redislock help COMMAND` for details.";
 	}
 
 	/** Returns an empty string if the CLI cannot run here. */
