@@ -3,7 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Doctor;
 
+use RedisLock\Tool\NoAnswer;
 use RedisLock\Tool\Node;
+use RedisLock\Tool\RespError;
 
 /** What kind of server it is, how old, and whether it can take more clients. */
 final class ServerCheck extends NodeCheck
@@ -92,7 +94,7 @@ final class ServerCheck extends NodeCheck
 	private function clients(Node $node): iterable
 	{
 		$clients = $node->info('clients');
-		$most = (int) ($clients['maxclients'] ?? 0);
+		$most = (int) ($clients['maxclients'] ?? $this->configuredLimit($node));
 		$now = (int) ($clients['connected_clients'] ?? 0);
 		if ($most > 0 && $now > 0.8 * $most) {
 			yield Finding::warning(
@@ -102,6 +104,17 @@ final class ServerCheck extends NodeCheck
 				"Allow four connections per worker, in addition to your framework's own. Increase maxclients or run "
 					. "fewer workers.",
 			);
+		}
+	}
+
+	/** INFO has included maxclients only since Redis 6.2. */
+	private function configuredLimit(Node $node): ?string
+	{
+		try {
+			return $node->setting('maxclients');
+		} catch (NoAnswer | RespError) {
+			// Managed services disable CONFIG, and that is no fault of the setup.
+			return null;
 		}
 	}
 }
