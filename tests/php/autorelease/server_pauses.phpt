@@ -26,7 +26,7 @@ foreach (['destructors' => '$locks = null; tell("given back"); hear();', 'the en
 	same(1000, count($redis->must('KEYS', prefix() . 'job *')), "$how: they are there");
 	$before = $connections();
 	// A slow command, a fork for a snapshot and a fail-over do the same.
-	$redis->must('CLIENT', 'PAUSE', '300', 'ALL');
+	$redis->must('CLIENT', 'PAUSE', '300');
 	$worker->tell('go on');
 	$how !== 'destructors' || same('given back', $worker->hear(), "$how: the process goes on");
 	wait_until(fn () => $redis->must('KEYS', prefix() . 'job *') === [], "$how: all are given back");

@@ -12,7 +12,7 @@ require __DIR__ . '/../include/process.inc';
 
 $server = RedisServer::start(tcp: true);
 $redis = $server->connect();
-$allow = fn (string $user, string $password) => $redis->must('ACL', 'SETUSER', $user, 'reset', 'on', ">$password", '~*', '&*', '+@all');
+$allow = fn (string $user, string $password) => $redis->must('ACL', 'SETUSER', $user, 'reset', 'on', ">$password", '~*', '+@all');
 $allow('app', 'first');
 $asked = 0;
 $password = 'first';

@@ -15,7 +15,7 @@ require __DIR__ . '/../include/timed.inc';
 function allow(iterable $servers, string $password): void
 {
 	foreach ($servers as $server) {
-		$server->connect()->must('ACL', 'SETUSER', 'app', 'reset', 'on', ">$password", '~*', '&*', '+@all');
+		$server->connect()->must('ACL', 'SETUSER', 'app', 'reset', 'on', ">$password", '~*', '+@all');
 		$server->connect()->must('CLIENT', 'KILL', 'USER', 'app');
 	}
 }
@@ -67,10 +67,11 @@ for ($i = 0; $i < 12; $i++) {
 lasts(0, 6, (hrtime(true) - $begun) / 1e9, 'it does not hold up each of the next ones for a second');
 unset($cluster);
 
-$watched = new Watched(sentinelOptions: ['user' => ['guard', 'on', '>hush', '+@all']]);
+[$guarded, $guard] = Watched::login('guard', 'hush');
+$watched = new Watched(sentinelOptions: $guarded);
 allow($watched->servers, $password);
 $asked = 0;
-$client = new RedisLock\Client($watched->dsn('app', 'sentinel_user=guard&sentinel_password=hush'), prefix(), login: $login);
+$client = new RedisLock\Client($watched->dsn('app', $guard), prefix(), login: $login);
 $lock = $client->lock('job');
 check($lock->acquire() > 0 && $lock->release(), 'behind sentinels, which have a password of their own');
 same(1, $asked, 'only the master asks');
@@ -96,7 +97,7 @@ check($lock->acquire() > 0 && $lock->release(), 'and nothing is left of that');
 $get = fn (string $user) => $web->get(http_build_query(['dsn' => $nodes[0]->tcpDsn($user), 'name' => 'job']));
 same('asked held', $get('app'), 'the first request');
 same('held', $get('app'), 'the next one finds the connection, and a lock that was given back');
-$nodes[0]->connect()->must('ACL', 'SETUSER', 'other', 'on', '>second', '~*', '&*', '+@all');
+$nodes[0]->connect()->must('ACL', 'SETUSER', 'other', 'on', '>second', '~*', '+@all');
 same('asked held', $get('other'), 'another user does not');
 done();
 ?>

@@ -14,6 +14,7 @@ $redis->must('ACL', 'SETUSER', 'worker', 'on', '>secret', '~*', '+@all');
 
 // What clients send, as the server sees it, without what scripts run and without the test itself.
 $monitored = function (callable $run) use ($server, $redis): array {
+	$logins = $redis->calls()['auth'] ?? 0;
 	$monitor = $server->connect();
 	$monitor->must('MONITOR');
 	$run();
@@ -26,6 +27,10 @@ $monitored = function (callable $run) use ($server, $redis): array {
 		}
 	}
 	$monitor->close();
+	if (redis_is_before('6.2')) {
+		// Its MONITOR hides AUTH, but its statistics count it.
+		return [...array_fill(0, ($redis->calls()['auth'] ?? 0) - $logins, 'AUTH'), ...$commands];
+	}
 	return $commands;
 };
 

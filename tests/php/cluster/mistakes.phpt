@@ -22,7 +22,7 @@ $watched = new Watched();
 $says('?sentinel=NAME', $watched->sentinels[0]->tcpDsn());
 $says('monitors no master named "other"', $watched->sentinels[0]->tcpDsn(path: '/?sentinel=other'));
 
-$cluster = new Cluster(options: ['user' => ['app', 'on', '>s3cret', '~*', '&*', '+@all']]);
+$cluster = new Cluster(options: ['user' => ['app', 'on', '>s3cret', '~*', '+@all']]);
 $says('&seed=host:port', array_map(fn (RedisServer $node) => $node->tcpDsn('app:s3cret'), $cluster->nodes));
 $says('WRONGPASS', $cluster->nodes[0]->tcpDsn('app:wrong', "/?seed=127.0.0.1:{$cluster->nodes[1]->port}"));
 // The first node that is asked has forgotten the user. The master of the lock has not.

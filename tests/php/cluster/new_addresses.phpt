@@ -35,7 +35,12 @@ $announce = function (array $addresses) use ($cluster, $serveTable, &$table, &$e
 	}
 	$table = "*3\r\n";
 	foreach ($cluster->nodes as $i => $node) {
-		$slots = fn () => $node->connect()->must('CLUSTER', 'SLOTS');
+		$slots = function () use ($node): array {
+			// Redis 6.0 lists them in any order.
+			$ranges = $node->connect()->must('CLUSTER', 'SLOTS');
+			usort($ranges, fn (array $one, array $other) => $one[0] <=> $other[0]);
+			return $ranges;
+		};
 		$own = redis_is_before('7.0') ? [$i => $addresses[$i]->port] : [];
 		$ports = fn () => array_replace(array_map(fn (array $range) => $range[2][1], $slots()), $own);
 		wait_until(fn () => $ports() === array_column($addresses, 'port'), 'the node knows the new addresses');

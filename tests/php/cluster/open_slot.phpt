@@ -15,6 +15,10 @@ $client = $cluster->client();
 $names = array_map(fn (int $i) => "{batch}$i", range(1, 40));
 $key = lock_key($names[0]);
 $refused = fn (RedisServer $node, string $code): int => (int) sscanf($node->connect()->info('errorstats')["errorstat_$code"] ?? 'count=0', 'count=%d')[0];
+if (redis_is_before('6.2')) {
+	// It counts no errors. But each attempt that the target refuses comes with an ASKING.
+	$refused = fn (RedisServer $node): int => $node->connect()->calls()['asking'] ?? 0;
+}
 
 // Half of the keys of a lock are there: the lock and its fence, but nobody waits.
 $client->lock('{batch}free')->synchronized(fn () => null);

@@ -21,7 +21,7 @@ $forget = fn () => $each(fn (RespConnection $node) => $node->must('CONFIG', 'RES
 $calls = fn (string $command): array => $each(fn (RespConnection $node) => $node->calls()[$command] ?? 0);
 $questions = fn (): array => redis_is_before('7.0') ? $each(fn (RespConnection $node) => $node->callsByOthers('cluster')) : $calls('cluster|slots');
 $redirections = fn (): array => $each(fn (RespConnection $node) => (int) substr($node->info('errorstats')['errorstat_MOVED'] ?? '', strlen('count=')));
-$connections = fn (): array => $each(fn (RespConnection $node) => preg_match_all('/ laddr=127\.0\.0\.1:.* flags=N /', $node->must('CLIENT', 'LIST')));
+$connections = fn (): array => $each(fn (RespConnection $node) => preg_match_all('/ addr=127\.0\.0\.1:.* flags=N /', $node->must('CLIENT', 'LIST')));
 
 // A new process that knows a node without the lock.
 [$first, $second] = $cluster->masters();
@@ -33,7 +33,9 @@ $before = array_sum($connections());
 $worker = new Worker('$lock = (new RedisLock\Client($argument[0], prefix()))->lock($argument[1]); tell($lock->acquire()); hear();', [$first->tcpDsn(), $cluster->nameOn($second)]);
 check($worker->hear() > 0, 'a new process gets its lock');
 $seen = [array_sum($connections()) - $before, array_sum($redirections()), array_sum($calls('evalsha'))];
-same([2, 1, 1], $seen, 'after 4 round trips: to connect, to be sent elsewhere, to connect there, and to get it');
+// Redis 6.0 does not count redirections.
+$expected = [2, redis_is_before('6.2') ? 0 : 1, 1];
+same($expected, $seen, 'after 4 round trips: to connect, to be sent elsewhere, to connect there, and to get it');
 between(0, 1, array_sum($questions()), 'the question where the slots are comes along with them');
 $worker->end();
 

@@ -3,7 +3,12 @@ A cluster: a client that knows the slots sends each name straight to its master,
 --EXTENSIONS--
 redislock
 --SKIPIF--
-<?php require __DIR__ . '/../include/skipif.inc'; ?>
+<?php
+require __DIR__ . '/../include/skipif.inc';
+if (redis_is_before('6.2')) {
+	die('skip Redis 6.0 has no INFO errorstats');
+}
+?>
 --FILE--
 <?php
 

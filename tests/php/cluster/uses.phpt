@@ -9,10 +9,10 @@ redislock
 require __DIR__ . '/../include/cluster.inc';
 require __DIR__ . '/../include/uses.inc';
 
-$cluster = new Cluster(options: ['user' => ['app', 'on', '>s:cret', '~*', '&*', '+@all']]);
+$cluster = new Cluster(options: ['user' => ['app', 'on', '>s:cret', '~*', '+@all']]);
 foreach ($cluster->masters() as $i => $master) {
 	check_uses($cluster->nodes[0]->tcpDsn('app:s%3Acret'), $cluster->nameOn($master), $cluster->connect(...));
-	check(str_contains($master->connect()->must('CLIENT', 'LIST'), ' user=app '), "user and password are those of node $i, too");
+	check(preg_match('/ user=app\s/', $master->connect()->must('CLIENT', 'LIST')) === 1, "user and password are those of node $i, too");
 }
 $seeds = "seed=127.0.0.1:{$cluster->nodes[1]->port}&seed=127.0.0.1:{$cluster->nodes[2]->port}";
 check_uses($cluster->dsn(query: $seeds), '{user:7}:mail', $cluster->connect(...));

@@ -65,6 +65,11 @@ foreach (TABLE as $deployment => [$kinds, $incidents]) {
 		}
 	}
 }
+if (redis_is_before('6.2')) {
+	// These six need CONFIG SET port or FAILOVER.
+	$waiting = array_diff_key($waiting, array_flip(preg_grep('/ addresses$|^server failover$/', array_keys($waiting))));
+	echo 'Redis 6.0: ';
+}
 // Scenes mostly sleep, so they overlap. Their starts need the processor: the busier the machine, the fewer run at once.
 while ($waiting !== [] || $running !== []) {
 	if ($waiting !== [] && count($starting) < 2 && count($running) < 8) {
@@ -85,5 +90,5 @@ while ($waiting !== [] || $running !== []) {
 	}
 }
 done();
---EXPECT--
-28 checks passed
+--EXPECTREGEX--
+(28|Redis 6\.0: 22) checks passed

@@ -10,7 +10,7 @@ require __DIR__ . '/../include/fault_proxy.inc';
 
 $server = RedisServer::start(['databases' => '200'], tcp: true);
 $redis = $server->connect();
-$redis->must('ACL', 'SETUSER', 'someone', 'on', '>secret', '~*', '&*', '+@all');
+$redis->must('ACL', 'SETUSER', 'someone', 'on', '>secret', '~*', '+@all');
 $count = fn () => substr_count($redis->must('CLIENT', 'LIST'), "\n") - 1;
 $use = fn (string $dsn, ...$settings) => (new RedisLock\Client($dsn, prefix(), ...$settings))->lock("job")->synchronized(fn () => true);
 

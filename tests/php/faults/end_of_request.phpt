@@ -94,7 +94,8 @@ foreach (['session', 'session,registered', 'session,fatal', 'session,registered,
 	$answer = $web->get("how=$how");
 	same($fatal ? '' : $process, $answer, "$how: the request");
 	foreach ($seen[explode(',', $how)[0]] as $name) {
-		$said = wait_until(fn () => $redis->must('GETDEL', prefix() . "seen:$name") ?? false, "$how: $name was reached");
+		$said = wait_until(fn () => $redis->must('GET', prefix() . "seen:$name") ?? false, "$how: $name was reached");
+		$redis->must('DEL', prefix() . "seen:$name");
 		check($said === 'true' || (int) $said > 0, "$how: $name had its lock", said: $said);
 		wait_until_free($name, $redis);
 	}

@@ -19,8 +19,9 @@ if (version_compare($redis->info('server')['redis_version'], '6.2', '>=')) {
 		fn () => $redis->must('CLIENT', 'PAUSE', '600000', 'WRITE'),
 		fn () => $redis->must('CLIENT', 'UNPAUSE'),
 	];
+} else {
+	echo 'Redis 6.0: ';
 }
-$stalls += ['pause' => $stalls['SIGSTOP']];
 $dsns = ['unix socket' => $server->dsn(), 'TCP with a login' => $server->tcpDsn('worker:secret')];
 
 foreach ($stalls as $stall => [$begin, $end]) {
@@ -77,5 +78,5 @@ for ($round = 0; $round < 4; $round++) {
 	between(1, 4, open_descriptors() - $before, 'dead connections do not add up');
 }
 done();
---EXPECT--
-36 checks passed
+--EXPECTREGEX--
+(36|Redis 6\.0: 28) checks passed

@@ -163,6 +163,10 @@ final class Cluster
 		foreach ([$target, $source, ...$others] as $node) {
 			$node->connect()->must('CLUSTER', 'SETSLOT', $slot, 'NODE', $this->id($target));
 		}
+		if (redis_is_before('6.2')) {
+			// The news spreads slowly there. If another move or a failover overtakes it, the nodes disagree.
+			wait_until($this->agreeOnOwners(...), 'all nodes know of the move', every: 0.03);
+		}
 	}
 
 	/** Can these servers move a slot in one step? Valkey since 9.0, Redis since 8.4. */
@@ -252,6 +256,18 @@ final class Cluster
 			$sizes = array_map(fn (array $range) => $range[1] - $range[0] + 1, array_merge(...array_column($view, 1)));
 			return array_sum($sizes) >= 16384 ? $view : null;
 		}, 'every slot has an owner');
+	}
+
+	/** Whether all nodes know the same epoch and the same slots for each master. */
+	private function agreeOnOwners(): bool
+	{
+		$views = [];
+		foreach ($this->awake() as $node) {
+			$lines = $node->connect()->must('CLUSTER', 'NODES');
+			preg_match_all('/^(\w+) \S+ \S*master\S* - \d+ \d+ (\d+) /m', $lines, $found);
+			$views[] = [array_combine($found[1], $found[2]), array_column($this->view($node), 1)];
+		}
+		return count(array_unique($views, SORT_REGULAR)) === 1;
 	}
 
 	/** A master, whichever: replicas hear later of a slot that has moved. */

@@ -38,7 +38,25 @@ final class Watched
 	/** @return list<RedisServer> three that watch nothing yet */
 	public static function startSentinels(array $options = []): array
 	{
-		return array_map(fn () => RedisServer::start($options, tcp: true, sentinel: true), range(1, 3));
+		$sentinels = array_map(fn () => RedisServer::start($options, tcp: true, sentinel: true), range(1, 3));
+		foreach ($sentinels as $sentinel) {
+			$sentinel->password = $options['requirepass'] ?? null;
+		}
+		return $sentinels;
+	}
+
+	/**
+	 * A login for the sentinels. Those of Redis 6.0 have no users, so they get only the password.
+	 *
+	 * @return array{array<string, string|list<string>>, string} their options, and the query for a DSN
+	 */
+	public static function login(string $user, string $password): array
+	{
+		$query = 'sentinel_password=' . rawurlencode($password);
+		if (redis_is_before('6.2')) {
+			return [['requirepass' => $password], $query];
+		}
+		return [['user' => [$user, 'on', ">$password", '+@all']], "sentinel_user=$user&$query"];
 	}
 
 	/** These sentinels take the place of those there were. */

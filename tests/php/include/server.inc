@@ -44,6 +44,8 @@ final class RedisServer
 	/** Of a cluster node. */
 	public readonly int $busPort;
 	public int $pid = 0;
+	/** If it is set, connect() logs in with it. */
+	public ?string $password = null;
 
 	/** @var resource */
 	private $keeper;
@@ -209,7 +211,11 @@ final class RedisServer
 
 	public function connect(): RespConnection
 	{
-		return new RespConnection("unix://$this->socket");
+		$redis = new RespConnection("unix://$this->socket");
+		if ($this->password !== null) {
+			$redis->must('AUTH', $this->password);
+		}
+		return $redis;
 	}
 
 	public function client(string $prefix = 'test:', ...$settings): RedisLock\Client
@@ -295,6 +301,12 @@ function reserve_port(int $port): bool
 	// Only the latest, because a PHPUnit process runs many tests.
 	$reservations = [...array_slice($reservations, -99), $reservation];
 	return $reservation && @stream_socket_server("tcp://127.0.0.1:$port");
+}
+
+/** The ACL rule that forbids all channels. Redis 6.0 has no rules for channels, so it gets one for the commands. */
+function no_channels(): string
+{
+	return redis_is_before('6.2') ? '-@pubsub' : 'resetchannels';
 }
 
 function scripts_ignore_min_replicas(): bool

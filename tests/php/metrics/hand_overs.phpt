@@ -67,7 +67,7 @@ pcntl_signal(SIGALRM, function () use (&$child) {
 	$child = pcntl_fork();
 });
 $before = counters(RedisLock::stats());
-$redis->must('CLIENT', 'PAUSE', '1500', 'ALL');
+$redis->must('CLIENT', 'PAUSE', '1500');
 pcntl_alarm(1);
 $result = $lock->release();
 if ($child === 0) {

@@ -39,7 +39,10 @@ foreach ($mixes as $mix => [$kinds, $mostDeaths]) {
 // A writer without a ticket rechecks in time, but the queue reads that only after the writer's entry has expired.
 $announcements = [
 	'this version' => fn () => $lock->run('poke', 2500),
-	'version 1.0' => fn () => $lock->redis->must('SET', $lock->key('wait'), 1, 'PXAT', intdiv($lock->now, 1000) + 2500),
+	'version 1.0' => function () use ($lock): void {
+		$lock->redis->must('SET', $lock->key('wait'), 1);
+		$lock->redis->must('PEXPIREAT', $lock->key('wait'), intdiv($lock->now, 1000) + 2500);
+	},
 ];
 foreach ($announcements as $version => $announce) {
 	$lock->redis->must('FLUSHALL');

@@ -16,6 +16,10 @@ $name = function (RedisServer $master) use ($sentinel): void {
 	$sentinel->connect()->must('SENTINEL', 'MONITOR', 'm', '127.0.0.1', $master->port, 2);
 };
 $user = ['user' => ['app', 'on', '>pw', '~*', '+@all', '-@dangerous', '-@connection']];
+if (redis_is_before('6.2.2')) {
+	// As docs/redis-setup.md says.
+	$user['user'][] = '+hello';
+}
 $old = RedisServer::start($user + ['replica-read-only' => 'no'], tcp: true);
 $new = RedisServer::start($user, tcp: true);
 $dsn = $sentinel->tcpDsn('app:pw', '/?sentinel=m');

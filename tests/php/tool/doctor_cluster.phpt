@@ -48,7 +48,7 @@ $commands = [
 ];
 $user = function (RedisServer $node, array $commands): void {
 	$rights = array_map(fn (string $command) => "+$command", $commands);
-	$node->connect()->must('ACL', 'SETUSER', 'app', 'reset', 'on', '>s3cret', 'resetchannels', '~test:*', '~{test:*}:redislock:*', '~{*}:redislock:*:test:*', ...$rights);
+	$node->connect()->must('ACL', 'SETUSER', 'app', 'reset', 'on', '>s3cret', no_channels(), '~test:*', '~{test:*}:redislock:*', '~{*}:redislock:*:test:*', ...$rights);
 };
 $as = ['REDISLOCK_SERVERS' => strtr($cluster->dsn(), ['://' => '://app:s3cret@']), 'REDISLOCK_ADMIN_SERVERS' => $cluster->dsn()] + $environment;
 array_map(fn (RedisServer $node) => $user($node, $commands), $cluster->nodes);

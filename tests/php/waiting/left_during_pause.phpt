@@ -5,7 +5,12 @@ redislock
 pcntl
 posix
 --SKIPIF--
-<?php require __DIR__ . '/../include/skipif.inc'; ?>
+<?php
+require __DIR__ . '/../include/skipif.inc';
+if (redis_is_before('6.2')) {
+	die('skip Redis 6.0 has no CLIENT PAUSE WRITE');
+}
+?>
 --FILE--
 <?php
 require __DIR__ . '/../include/process.inc';
