@@ -122,7 +122,7 @@ run_phpt() {
 	fi
 	# -x is PHP's own way to leave out what is slow: such a test says so in --SKIPIF--, see tests/php/include/skipif_slow.inc.
 	[ -z "${quick:-}" ] || options+=(-x)
-	one_test_at_a_time | without_retries | with_times >"$work/run-tests.php"
+	one_test_at_a_time | in_given_order | without_retries | with_times >"$work/run-tests.php"
 	# A test that is interrupted cannot clean up; what it has made goes with $work. A short name: sockets have few bytes for it.
 	mkdir -p "$work/t"
 	local runner=(env TMPDIR="$work/t" TEST_TIMES="$copy/times" TEST_BUSY="$busy" "$(php_binary)" -n "$work/run-tests.php" -q
@@ -155,6 +155,9 @@ slow_first() {
 # PHP's run-tests.php, but for one thing: it gives 33 tests at once to each of its workers, and in the end most of them have
 # nothing to do while the last one still has a folder of slow tests. Here each gets one, and comes back for another.
 one_test_at_a_time() { sed 's/count(\$files) <=\{0,1\} \$batchSize/count($files) < 1/' "$build_root/default/run-tests.php"; }
+
+# in_given_order: filters run-tests.php, which would sort the tests by name and so undo slow_first.
+in_given_order() { sed '/usort(\$test_files, /d'; }
 
 # with_times: filters run-tests.php, so that it appends each test's seconds, its processor seconds and its name to TEST_TIMES.
 with_times() {
