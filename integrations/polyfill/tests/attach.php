@@ -1,8 +1,8 @@
 <?php
 
 /*
- * After a lost reply, attach() must not claim that nothing was sent. On phpredis, it throws an UncertainException
- * here anyway, so only Predis shows whether Call remembers the lost reply.
+ * After a lost reply, attach() must not claim that nothing was sent. tests/php/faults/attach_again.phpt checks this
+ * on phpredis, which throws an UncertainException here anyway. Only Predis shows whether Call remembers the lost reply.
  */
 declare(strict_types=1);
 
