@@ -79,7 +79,7 @@ jobs:
       - name: Trust the checkout
         run: git config --system --add safe.directory '*'    # --global would not reach a test with its own HOME
       - name: Test
-        run: scripts/test --quick
+        run: scripts/test --quick --group timed --group docs --group tree --group phpt --group unit --group ops --group harness --group simulation
 
   docker:
     name: Docker's official images
