@@ -24,8 +24,10 @@ keeps_checks() {
 	[ -f "$2" ] || return 1
 	# shellcheck disable=SC2154 # $root comes from scripts/lib/common.sh
 	case ${1##*/} in
-		# It has only gained lines, such as a package that a new test needs.
-		composer.json) ! grep -q '^<' <(diff <(sed 's/,$//' "$1") <(sed 's/,$//' "$2")) ;;
+		# It has only gained packages, which new tests need.
+		composer.json)
+			! grep -qvE '^([0-9]|> *"[a-z0-9_.-]+/[^"]+": "[~^0-9])' <(diff <(sed 's/,$//' "$1") <(sed 's/,$//' "$2"))
+			;;
 		[[:upper:]]*.php) "$(php_binary)" "$root/tests/system/compatibility/keeps_checks.php" "$@" >&2 ;;
 		*) return 1 ;;
 	esac

@@ -4,7 +4,7 @@
  * php keeps_checks.php OLD NEW FOLDER: exits with 0 if the class in NEW still checks everything that OLD did.
  * FOLDER has the old tests.
  *
- * NEW may differ in comments and layout, add imports and methods, and change a tearDown() that only cleans up.
+ * NEW may differ in comments and layout, add imports, tests and helpers, and change a tearDown() that only cleans up.
  * Any other difference counts, because an assertion also changes its meaning when its set-up changes.
  */
 declare(strict_types=1);
@@ -45,7 +45,23 @@ function only_cleans_up(string $old, string $new): bool
 function is_known(string $name, string $folder): bool
 {
 	exec('grep -rqwF ' . escapeshellarg($name) . ' ' . escapeshellarg($folder), result_code: $status);
-	return $status !== 1 || preg_match('/^(setUp|tearDown)/', $name);
+	return $status !== 1 || preg_match('/^(setUp|tearDown|assert(Pre|Post)Conditions)/', $name);
+}
+
+/** Whether the old tests behave as before with this new member. */
+function is_harmless(string $member, string $oldFile, string $folder): bool
+{
+	if (preg_match('/^0 use .*\b(\w+) ; $/', $member, $import)) {
+		// An import can change what a name refers to.
+		return !str_contains(implode(members($oldFile)), " $import[1] ");
+	}
+	$name = method_name($member);
+	// Frameworks discover the methods of an application's classes, such as a job's tries(), by their names.
+	if ($name === null || !preg_match('/Test(Case)?\.php$/', $oldFile) || is_known($name, $folder)) {
+		return false;
+	}
+	// An attribute such as #[Before] makes PHPUnit call the method for the old tests too.
+	return str_starts_with($name, 'test') || !str_contains($member, '#[');
 }
 
 [$old, $new] = [members($argv[1]), members($argv[2])];
@@ -57,9 +73,7 @@ if (only_cleans_up(implode($oldTearDown) ?: 'parent :: tearDown ( ) ;', implode(
 	[$removed, $added] = [array_diff($removed, $oldTearDown), array_diff($added, $newTearDown)];
 }
 foreach ($added as $member) {
-	$name = method_name($member);
-	$isHarmless = $name === null ? str_starts_with($member, '0 use ') : !is_known($name, $argv[3]);
-	if (!$isHarmless) {
+	if (!is_harmless($member, $argv[1], $argv[3])) {
 		exit(1);
 	}
 }
