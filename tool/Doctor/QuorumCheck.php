@@ -48,7 +48,7 @@ final class QuorumCheck implements Check
 					$node->address(),
 					'this node is not in service because it is new, or was restarted or flushed',
 					'If the whole quorum is new, run `redislock quorum-init`. If it is already in use, wait: the node '
-						. 'rejoins automatically after its quarantine.',
+						. 'rejoins automatically three minutes after your application first contacts it.',
 				);
 			} elseif ($seen->state === QuorumNode::SITS_OUT) {
 				yield Finding::warning(

@@ -183,10 +183,10 @@ final class BundleTest extends TestCase
 	{
 		return [
 			'no DSN' => [['dsn' => 7], 'redislock.dsn'],
-			'no list' => [['dsn' => ['a' => 'redis://localhost']], 'A DSN, a list of DSNs or null is expected'],
+			'no list' => [['dsn' => ['a' => 'redis://localhost']], 'The value must be a DSN, a list of DSNs or null'],
 			'unknown' => [['server' => 'x'], 'Unrecognized option "server"'],
-			'no number' => [['timeout' => 'long'], 'A number of seconds or null is expected. Got "long"'],
-			'no TTL' => [['messenger' => ['ttl' => null]], 'A number of seconds is expected. Got null'],
+			'no number' => [['timeout' => 'long'], 'Expected a number of seconds or null, but got "long"'],
+			'no TTL' => [['messenger' => ['ttl' => null]], 'Expected a number of seconds, but got null'],
 			'negative limit' => [['messenger' => ['limit' => -1]], 'redislock.messenger.limit'],
 		];
 	}

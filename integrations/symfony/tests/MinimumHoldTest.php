@@ -52,7 +52,7 @@ final class MinimumHoldTest extends TestCase
 	public function testAnInvalidTimeIsRefusedAtDispatch($seconds): void
 	{
 		$this->app = new App(Redis::shared(), ['redislock' => ['timeout' => 10]]);
-		$this->expectExceptionMessage('The minHold of the lock "a" is');
+		$this->expectExceptionMessage('The minHold option of the lock "a" is');
 		$this->app->dispatch(new PlainJob('a', 'A'), [new LockStamp('a', minHold: $seconds)]);
 	}
 

@@ -39,7 +39,7 @@ final class Requirement
 		}
 		if (!($ttl >= RedisLock::MIN_TTL && $ttl <= RedisLock::MAX_TTL)) {
 			throw new LogicException(sprintf(
-				'The TTL of the lock "%s" is %s: it must be %s to %d seconds.',
+				'The TTL of the lock "%s" is %s, but it must be %s to %d seconds.',
 				$name,
 				$ttl,
 				RedisLock::MIN_TTL,
@@ -48,7 +48,7 @@ final class Requirement
 		}
 		if (!($renewFor === 0.0 || $renewFor >= $ttl && $renewFor <= RedisLock::MAX_TTL)) {
 			throw new LogicException(sprintf(
-				'The renewFor of the lock "%s" is %s: it must be 0, or between the TTL and %d seconds.',
+				'The renewFor option of the lock "%s" is %s, but it must be 0, or between the TTL and %d seconds.',
 				$name,
 				$renewFor,
 				RedisLock::MAX_TTL,
@@ -56,12 +56,12 @@ final class Requirement
 		}
 		if (!($minHold >= 0.0 && $minHold <= RedisLock::MAX_TTL)) {
 			throw new LogicException(
-				sprintf('The minHold of the lock "%s" is %s: it must be 0 to %d seconds.', $name, var_export($minHold, true), RedisLock::MAX_TTL),
+				sprintf('The minHold option of the lock "%s" is %s, but it must be 0 to %d seconds.', $name, var_export($minHold, true), RedisLock::MAX_TTL),
 			);
 		}
 		if (!($wait >= 0.0 && $wait <= RedisLock::MAX_WAIT)) {
 			throw new LogicException(
-				sprintf('The wait for the lock "%s" is %s: it must be 0 to %d seconds.', $name, $wait, RedisLock::MAX_WAIT),
+				sprintf('The wait option of the lock "%s" is %s, but it must be 0 to %d seconds.', $name, $wait, RedisLock::MAX_WAIT),
 			);
 		}
 	}
