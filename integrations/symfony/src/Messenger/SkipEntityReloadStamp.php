@@ -8,7 +8,7 @@ use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
 
 /**
  * Leaves the loaded Doctrine entities as they are when this synchronous message gets its lock. Its handler must then
- * refresh() what it is going to change.
+ * refresh() what it is going to change, except for entities that it protects with optimistic locking.
  */
 final class SkipEntityReloadStamp implements NonSendableStampInterface
 {
