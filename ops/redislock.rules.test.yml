@@ -82,7 +82,8 @@ tests:
               summary: Locks are expiring before the work finishes.
               description: >-
                 5% of the locks in web had already expired when they were released or renewed. Increase the TTL or
-                enable automatic renewal.
+                enable automatic renewal. This figure also includes Client::release() calls whose owner token did not
+                hold the lock.
               runbook: docs/metrics.md#redislockreleasedlate
 
   - name: two of a hundred need 90 % of the lease or more

@@ -30,7 +30,8 @@ groups:
           description: >-
             {{ $value | humanizePercentage }} of the locks in
             {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} had already expired when they were released or
-            renewed. Increase the TTL or enable automatic renewal.
+            renewed. Increase the TTL or enable automatic renewal. This figure also includes Client::release() calls
+            whose owner token did not hold the lock.
           runbook: docs/metrics.md#redislockreleasedlate
 
       - alert: RedislockLeaseNearlyUsed

@@ -38,7 +38,7 @@ final class StaleFenceException extends RuntimeException
 				. 'or the database failed over';
 		}
 		if ($this->largest - max($this->fence, time() * 1_000_000) <= self::CLOCK_TOLERANCE) {
-			return '. Another worker has probably acquired the lock since';
+			return '. Another worker has probably taken over the lock';
 		}
 		return sprintf(
 			". The recorded token lies in the future (%s UTC), probably because the Redis server's clock was once "
