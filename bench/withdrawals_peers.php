@@ -122,7 +122,7 @@ foreach (array_keys(PEERS) as $form) {
 	$rows['flushed commits, for each job'][] = sprintf('%.1f', $flushes);
 }
 $headline = vsprintf(
-	"Fencing costs an extra commit. Running %s short jobs on three accounts took %s with a row lock,\n"
+	"Fencing costs an extra commit for each job. Running %s short jobs on three accounts took %s with a row lock,\n"
 		. '%s with `WithoutOverlapping` and a duplicate check, and %s with `Fenced`.',
 	[number_format($withdrawals), ...$rows['time on 3 accounts']],
 );
