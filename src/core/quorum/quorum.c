@@ -201,7 +201,7 @@ static rl_status release(rl_call *call, const rl_keys *keys, rl_slice token, int
 	if (result->maybe_run && status == RL_NO) {
 		result->undecided = true;
 		rl_error_set_timeout(call->error, RL_UNCERTAIN,
-			"the release was sent twice, and the first attempt may already have released the lock");
+			"the release was sent twice or more, and an earlier attempt may have released the lock");
 	}
 	result->maybe_run = status != RL_OK && status != RL_NO;
 	return status;
