@@ -6,8 +6,9 @@ namespace RedisLock\Pdo;
 use RuntimeException;
 
 /**
- * The database has seen a larger fence: somebody else has held the lock since. Roll back, and do not try again with
- * this fence.
+ * The database has rejected this fencing token. Usually a newer holder has recorded a larger one. A token is also
+ * rejected without a newer holder if it is older than the cut-off of a clean-up, or if the database has lost the commit
+ * that recorded it. Roll back, and acquire the lock again before you retry.
  */
 final class StaleFenceException extends RuntimeException
 {
