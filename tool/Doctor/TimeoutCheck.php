@@ -6,6 +6,10 @@ namespace RedisLock\Tool\Doctor;
 /** Whether a command can be waited for longer than a lease lasts. */
 final class TimeoutCheck implements Check
 {
+	public function __construct(private readonly ApplicationTimeouts $application)
+	{
+	}
+
 	public function title(): string
 	{
 		return 'timeouts are shorter than leases';
@@ -13,10 +17,12 @@ final class TimeoutCheck implements Check
 
 	public function findings(Patient $patient): iterable
 	{
+		yield from $this->application->findings();
 		foreach ($patient->nodes as $node) {
 			foreach (['timeout', 'connect_timeout'] as $name) {
 				$seconds = $node->dsn[$name];
-				$remedy = "Set redislock.$name, or ?$name= in the DSN, to less than a sixth of your shortest lock TTL, "
+				$setting = $this->application->whereToSet($name, $seconds) ?? "redislock.$name, or ?$name= in the DSN,";
+				$remedy = "Set $setting to less than a sixth of your shortest lock TTL, "
 					. "or use longer TTLs. If your shortest TTL is not {$patient->ttl} s, pass it to doctor "
 					. "with --ttl.";
 				if ($seconds >= $patient->ttl) {
