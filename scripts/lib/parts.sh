@@ -17,7 +17,7 @@ define_part() {
 define_part phpt       'timed docs tree phpt ops harness polyfill'
 define_part sanitizers 'unit asan coverage'
 define_part linters    'lint tooling'
-define_part simulation 'simulation'
+define_part simulation 'simulation schedules'
 define_part sweep      'sweep'
 define_part fuzz       'fuzz'
 define_part valgrind   'valgrind matrix:valgrind'
@@ -25,12 +25,13 @@ for version in 11 12; do
 	define_part "laravel-$version" integrations "^integrations/laravel, Laravel $version$"
 done
 define_part symfony  integrations '^integrations/symfony, Symfony '
-define_part packages integrations '^integrations/([a-z]+$|symfony, the quick start|symfony on (DBAL|the poly))|^Kvrocks'
-define_part faults   integrations 'fenced writes under faults$|, stalls$|on Galera$|^MySQL: '
-define_part runtimes integrations '^the reload with |under (Horizon|Octane)$|on RabbitMQ$'
-define_part fence    integrations '^the fence: '
+define_part packages 'integrations scenarios' \
+	'^integrations/([a-z]+$|symfony, the quick start|symfony on (DBAL|the poly))|^Kvrocks'
+define_part faults   scenarios 'fenced writes under faults$|, stalls$|on Galera$|^MySQL: '
+define_part runtimes 'integrations scenarios' '^the reload with |under (Horizon|Octane)$|on RabbitMQ$'
+define_part fence    scenarios '^the fence: '
 for database in pgsql mariadb mysql sqlite; do
-	define_part "withdrawals-$database" integrations "^once\(\): withdrawals under faults, $database$"
+	define_part "withdrawals-$database" scenarios "^once\(\): withdrawals under faults, $database$"
 done
 unset version database
 define_part old-laravel 'releases' 'tests of laravel$'
@@ -64,12 +65,7 @@ list_parts() {
 select_part() {
 	local group
 	selected=() matrix='' matrix_parts=() only_programs=${part_programs[$1]}
-	for group in ${part_groups[$1]}; do
-		case $group in
-			matrix:*) selected+=(matrix) matrix_parts+=("${group#*:}") ;;
-			*) selected+=("$group") ;;
-		esac
-	done
+	for group in ${part_groups[$1]}; do select_group "$group"; done
 }
 
 # Prints what the selected groups would run, a line each, and runs nothing. It names the programs of a group that the
@@ -110,6 +106,5 @@ parts_cover_the_release_run() (
 		select_part "$name"
 		list_selected | grep . || echo "nothing, in the part $name"
 	done >"$work/parts"
-	diff <(sort "$work/whole") <(sort "$work/parts") |
-		sed -n 's|^<|in no part of scripts/lib/parts.sh:|p; s|^>|once too often:|p' || true
+	differences 'in no part of scripts/lib/parts.sh' 'once too often' "$work/whole" "$work/parts"
 )
