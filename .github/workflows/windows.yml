@@ -35,20 +35,30 @@ jobs:
           version: ${{ matrix.php }}
           arch: x64
           ts: ${{ matrix.ts }}
-      - uses: ilammy/msvc-dev-cmd@v1
-        with:
-          arch: x64
-          toolset: ${{ steps.sdk.outputs.toolset }}
+      - name: Find the compiler
+        # Each step starts a new shell, so each of the next three calls this batch file first.
+        shell: pwsh
+        run: |
+          $file = vswhere -latest -find 'VC\Auxiliary\Build\vcvarsall.bat'
+          if (-not $file) { throw 'Visual Studio has no C compiler' }
+          Add-Content $env:GITHUB_ENV "VCVARSALL=$file"
       - name: Configure
         shell: cmd
         run: |
+          call "%VCVARSALL%" x64 -vcvars_ver=${{ steps.sdk.outputs.toolset }} || exit /b 1
           call phpize
           call configure --enable-redislock --with-redislock-tls --with-php-build=%LIBRARIES% --with-prefix=${{ steps.sdk.outputs.prefix }}
       - name: Build
-        run: nmake
+        shell: cmd
+        run: |
+          call "%VCVARSALL%" x64 -vcvars_ver=${{ steps.sdk.outputs.toolset }} || exit /b 1
+          nmake
       - name: Test
         # There is no Redis: what needs one skips itself. What the extension does without one must pass.
-        run: nmake test TESTS="--show-diff tests/php/arguments tests/php/client tests/php/objects"
+        shell: cmd
+        run: |
+          call "%VCVARSALL%" x64 -vcvars_ver=${{ steps.sdk.outputs.toolset }} || exit /b 1
+          nmake test TESTS="--show-diff tests/php/arguments tests/php/client tests/php/objects"
         env:
           NO_INTERACTION: '1'
           REPORT_EXIT_STATUS: '1'
