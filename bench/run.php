@@ -34,7 +34,7 @@ const SAME_LINES = [
 	],
 ];
 
-const PAGE = __DIR__ . '/../docs/performance.md';
+const PAGES = [__DIR__ . '/../docs/performance.md', __DIR__ . '/README.md'];
 const CHART = __DIR__ . '/../docs/images/network.svg';
 
 /** @param non-empty-list<int|float> $values */
@@ -397,15 +397,19 @@ $options['write'] && $options['ours'] = ['redislock'];
 define('OPTIONS', $options);
 $shared = RedisServer::start();
 putenv("TEST_REDIS_SOCKET=$shared->socket");
-$page = (string) file_get_contents(PAGE);
+$pages = array_combine(PAGES, array_map(file_get_contents(...), PAGES));
 foreach (['machine', ...$parts ?: ['network', 'cycle', 'waiting', 'renewal', 'sets', 'fibers', 'quorum', 'cluster', 'sessions']] as $part) {
 	ob_start();
 	$part === 'machine' ? print(head()) : "measure_$part"($options['rounds']);
 	$text = summary($part, (string) ob_get_flush());
-	$page = preg_replace_callback("~<!-- bench: $part -->\n\K.*?(?=<!-- /bench -->)~s", static fn () => "$text\n", $page, 1, $found);
-	$found === 1 || throw new RuntimeException("docs/performance.md has no place for $part");
+	$pages = preg_replace_callback("~<!-- bench: $part -->\n\K.*?(?=<!-- /bench -->)~s", static fn () => "$text\n", $pages, 1, $found);
+	if ($found === 0) {
+		throw new RuntimeException("Neither docs/performance.md nor bench/README.md has a place for $part");
+	}
 }
 if ($options['write']) {
-	file_put_contents(PAGE, $page);
+	foreach ($pages as $file => $page) {
+		file_put_contents($file, $page);
+	}
 	Headlines::write();
 }

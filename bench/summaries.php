@@ -1,6 +1,6 @@
 <?php
 
-/* Where a sentence says as much as a table, docs/performance.md gets the sentence. Part of run.php. */
+/* Where a sentence says as much as a table, the page gets the sentence. Part of run.php. */
 
 declare(strict_types=1);
 
