@@ -38,7 +38,7 @@ function blocks_of(string $file): array
 			continue;
 		}
 		if (preg_match('/^\s*<!--\s*test:\s*(.*?)\s*-->\s*$/', $line, $match)) {
-			if (preg_match('/^(?:(run|continues)|(expects|throws) "(.+)"|(with|then|from) (\S+)|(skip) because (.+))$/', $match[1], $parts)) {
+			if (preg_match('/^(?:(run|continues|crontab)|(expects|throws) "(.+)"|(with|then|from) (\S+)|(skip) because (.+))$/', $match[1], $parts)) {
 				$parts = array_values(array_filter(array_slice($parts, 1), fn (string $part) => $part !== ''));
 				if (in_array($parts[0], ['expects', 'throws'], true)) {
 					$expected[] = $parts[1];
@@ -57,6 +57,7 @@ function blocks_of(string $file): array
 			$block->expected = $expected;
 			if ($match[3] === 'php' || $notes || $problem) {
 				$block->problem = $problem ?? match (true) {
+					isset($notes['crontab']) => null,
 					!in_array($match[3], ['php', 'sh'], true) => 'a note before a block that is neither php nor sh',
 					$match[3] === 'sh' && !array_intersect(['run', 'skip', 'from'], array_keys($notes)) => 'a note before an sh block that is not run',
 					$match[3] === 'sh' && array_intersect(['with', 'then', 'continues'], array_keys($notes)) => 'a note for php before an sh block',

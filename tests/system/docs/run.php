@@ -16,6 +16,7 @@
  *   <!-- test: with tests/system/docs/file.inc --> this file is run before it, for what a reader has and a test has not
  *   <!-- test: then tests/system/docs/file.inc --> this file is run after it, in the same process: what must hold when something fails
  *   <!-- test: from docs/page.md -->        it is an excerpt of a block that is run there; only its comments may differ
+ *   <!-- test: crontab -->                  three servers have this crontab, and only one may run its job: see crontab.inc
  *   <!-- test: skip because reason -->      it is not run. The reason is shown, and must be in tests/allowed_skips
  *
  * A block that takes a lock runs again while that lock is held. Then it must not print its expected text, or must fail.
@@ -29,6 +30,7 @@ declare(strict_types=1);
 require __DIR__ . '/markdown.inc';
 require __DIR__ . '/examples.inc';
 require __DIR__ . '/held.inc';
+require __DIR__ . '/crontab.inc';
 
 const THEN_ENDED = '[end of the checks]';
 
@@ -117,6 +119,11 @@ foreach ($files as $file) {
 		if (isset($block->notes['from'])) {
 			[$page, $excerpt] = preg_replace('~//.*|\s+~', '', [file_get_contents($block->notes['from']), $block->code]);
 			str_contains($page, $excerpt) ? report('PASS', $name) : report('FAIL', $name, "it is not in {$block->notes['from']}");
+			continue;
+		}
+		if (isset($block->notes['crontab'])) {
+			$problem = problem_of_crontab($block->code, $socket, $folder);
+			report($problem === null ? 'PASS' : 'FAIL', $name, (string) $problem);
 			continue;
 		}
 		$fences = last_fences($socket);
