@@ -6,6 +6,7 @@ namespace RedisLock\Laravel;
 use Illuminate\Redis\Connectors\PhpRedisConnector;
 use Illuminate\Support\Arr;
 use Illuminate\Support\ConfigurationUrlParser;
+use InvalidArgumentException;
 use Predis\Connection\Parameters;
 
 /**
@@ -17,6 +18,8 @@ use Predis\Connection\Parameters;
 final class ConnectorSettings
 {
 	private const TLS = '/^(tls|tlsv1\.\d|ssl|rediss|valkeys)$/iD';
+	/** As for a DSN in the extension. */
+	private const MAX_URL_LENGTH = 1024 * 1024;
 
 	public static function isTls(mixed $scheme): bool
 	{
@@ -27,8 +30,9 @@ final class ConnectorSettings
 	 * @param string|array<mixed> $connection
 	 * @return array<mixed> with its `url` taken apart
 	 */
-	public static function parse(string|array $connection): array
+	public static function parse(#[\SensitiveParameter] string|array $connection): array
 	{
+		self::checkLength($connection);
 		$parsed = (new ConfigurationUrlParser())->parseConfiguration($connection);
 		$driver = strtolower((string) ($parsed['driver'] ?? ''));
 		// Laravel lets "redis://" overrule the scheme in the URL's own query.
@@ -37,6 +41,20 @@ final class ConnectorSettings
 			$driver = 'tls';
 		}
 		return (in_array($driver, ['tcp', 'tls'], true) ? ['scheme' => $driver] : []) + $parsed;
+	}
+
+	/** @param string|array<mixed> $connection a URL, a connection that may have one, or a list of URLs */
+	private static function checkLength(#[\SensitiveParameter] string|array $connection): void
+	{
+		$length = 0;
+		foreach ((array) $connection as $key => $value) {
+			$length += is_string($value) && ($key === 'url' || is_int($key)) ? strlen($value) : 0;
+		}
+		if ($length > self::MAX_URL_LENGTH) {
+			throw new InvalidArgumentException(
+				'The URL of a Redis connection is longer than 1 MiB. Use the form redis://host:port',
+			);
+		}
 	}
 
 	/**
