@@ -20,7 +20,7 @@ if state == held then
 	replicate(KEYS[1])
 	return 1
 end
--- First, because with full memory Redis refuses a SET before a script has written.
+-- PEXPIRE comes first, because a server whose memory is full refuses SET until the script has written something.
 redis.call('PEXPIRE', KEYS[1], ARGV[4])
 redis.call('SET', KEYS[1], held, 'PX', ARGV[4])
 expire_details(ARGV[4])

@@ -1,5 +1,6 @@
--- Others may use a chosen token, so `ours` also needs the holder's `fence`, or on a quorum its ID. The arguments are
--- those of release.lua. The attach key is read as in lib/grant_id.lua, which would make the release much longer.
+-- Sets `ours` to false if the lock belongs to another worker with the same chosen token. It compares the holder's
+-- `fence`, or on a quorum its grant ID. The arguments are those of release.lua. The attach key is read as in
+-- lib/grant_id.lua, which is not included because it would make the release script much longer.
 local id = ARGV[3] ~= '' and ARGV[3]
 if ours and fence ~= '' then
 	local stored = redis.pcall('GET', KEYS[2])

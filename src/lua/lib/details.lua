@@ -7,7 +7,8 @@ local function read_details(token, weight, stamp)
 	return type(stored) == 'string' and string.sub(stored, 1, #head) == head and string.sub(stored, #head + 1)
 end
 
--- Without a record, deletes what an earlier holder left. Needs the fence key in KEYS[2] if the weight is 0.
+-- Stores a holder's details or, without a record, deletes those that an earlier holder left. If the weight is 0,
+-- KEYS[2] must be the fence key.
 local function write_details(token, weight, stamp, record, lease)
 	if not record then
 		try('DEL', details_key(token, weight))

@@ -1,4 +1,4 @@
--- Where a holder's details are. Weight 0: it holds the whole lock. See docs/internals/keys.md.
+-- Returns the key of a holder's details. A weight of 0 means that it holds the whole lock. See docs/internals/keys.md.
 --include lib/helper_key.lua
 
 local function details_key(token, weight)

@@ -1,8 +1,10 @@
--- On a quorum the attach key holds "ID FENCE": which acquire with a chosen token has this node's grant. It counts only
--- while FENCE is the stored one, because attach() and workers of 1.1 store another fence and leave the key as it is.
--- Beside a larger fence than the holder's, only the ID lets it release. There the ID must outlast the lease, because a
--- renewal by token from a worker before 1.4 extends only the lock.
--- grant_id(key, stored fence): that ID, or nil.
+-- On a quorum, the attach key holds "ID FENCE", which says which acquire with a chosen token was granted on this node.
+-- It is only valid while FENCE is the stored fencing token, because attach() and workers of version 1.1 store another
+-- fencing token without changing the key. If the node's fencing token is larger than the holder's, the holder can only
+-- release the lock with this ID. The ID must then outlast the lease, because a renewal by token from a worker before
+-- 1.4 extends only the lock.
+--
+-- grant_id(key, stored fence) returns that ID, or nil.
 --include lib/try.lua
 
 local function grant_id(key, stored)

@@ -1,5 +1,6 @@
--- A helper key of the lock KEYS[1], as keys.c names it. Clients declare it after a script's other KEYS, unless an ACL
--- or a moving slot has refused that. So use it only with try(): the lock must work without it.
+-- Returns the name of a helper key of the lock KEYS[1], as keys.c builds it. Clients declare such a key after a
+-- script's other KEYS, but leave it out if an ACL or a moving slot has refused it. Only use it with try(), because the
+-- lock must work without it.
 --include lib/try.lua
 
 local function helper_key(kind)

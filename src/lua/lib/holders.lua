@@ -11,15 +11,16 @@ local ms = math.floor(now / 1000)
 -- The value of the lock key (false: free), and how many permits are held or reserved.
 local state, used = redis.call('GET', lock), 0
 
--- The token that holds permits, or the whole lock, for an admitted waiter.
+-- Returns the token with which permits, or the whole lock, are reserved for an admitted waiter.
 local function reservation_of(ticket, weight)
 	return weight > 0 and '~' .. ticket .. '*' .. weight or 'handoff:' .. ticket
 end
 
--- Counts the permits. Always a write: a replica then answers READONLY, and a full server lets the script go on.
+-- Removes expired permits and counts the rest. It always writes, so that a replica answers READONLY, and so that a
+-- server whose memory is full lets the rest of the script run.
 local function drop_expired_holders()
 	local shared = state and string.sub(state, 1, 7) == 'shared:'
-	-- Counted first: in a migrating slot, Redis refuses to read a set that was emptied.
+	-- Count before removing, because in a migrating slot Redis refuses to read a set that was emptied.
 	local count = shared and redis.call('ZCARD', holders)
 	local expired = redis.call('ZREMRANGEBYSCORE', holders, '-inf', '(' .. string.sub(now_text, 1, -4))
 	if shared then
@@ -39,7 +40,7 @@ local function remove_holder(token, weight)
 	return true
 end
 
--- Weight 0 takes the whole lock.
+-- Gives the token `weight` permits, or the whole lock if the weight is 0.
 local function add_holder(token, weight, lease)
 	local extends = used == 0 or redis.call('PTTL', lock) <= tonumber(lease)
 	if used == 0 then

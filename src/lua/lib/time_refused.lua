@@ -1,4 +1,4 @@
--- Adds the cause to the error reply of TIME. "This Redis command is not allowed from script" names no command.
+-- Adds the cause to the error reply of TIME, because "This Redis command is not allowed from script" names no command.
 local function time_refused(reply)
 	reply.err = reply.err .. ' (redislock needs TIME in scripts; this server refuses it)'
 	return reply

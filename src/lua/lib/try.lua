@@ -1,5 +1,5 @@
--- Runs a command on a key that the server may refuse: an optional or undeclared one. Answers false if it fails.
--- Not redis.pcall(), in which Kvrocks ends the script for an undeclared key.
+-- Runs a command on an optional or undeclared key, which the server may refuse, and returns false if it fails. It does
+-- not use redis.pcall(), because Kvrocks would then end the script for an undeclared key.
 local function try(...)
 	local ok, reply = pcall(redis.call, ...)
 	return ok and reply

@@ -1,5 +1,6 @@
 -- Refuses a server that is too old. Must come before the first command of a script that calls TIME or PTTL.
--- Redis 7 added this field, SET with NX and GET, and PEXPIRE with GT. Without it, scripts use only what Redis 6.0 has.
+-- Redis 7 added REDIS_VERSION_NUM, SET with NX and GET, and PEXPIRE with GT. If that field is missing, scripts
+-- use only the commands of Redis 6.0.
 local redis7 = redis.REDIS_VERSION_NUM
 if not redis7 then
 	-- With "lua-replicate-commands no", Redis 6 would refuse to write after TIME or PTTL.
