@@ -2,7 +2,7 @@
 
 #include "zend_vm_opcodes.h"
 
-/* From the first catch of a try to where its last catch ends at the latest. */
+/* The opcodes from the first catch block of a try to the latest point at which its last catch block can end. */
 typedef struct span {
 	const zend_op *first;
 	const zend_op *end;
@@ -39,9 +39,10 @@ static void end_at_targets(span *catches, const zend_op *op)
 }
 
 /*
- * A try ends with a jump over its catches. One that returns, throws or continues a loop needs none, and opcache takes
- * it away: then what follows may be a part of the last catch. Opcache also lets that jump skip an else branch or the
- * body of a loop. Those are no catches, because other code jumps to them.
+ * Whether `at` is in one of the catch blocks that begin at `first`. A try block normally ends with a jump over its
+ * catch blocks. If it returns, throws or continues a loop, opcache removes that jump, so any code that follows may be
+ * part of the last catch block. Opcache can also extend the jump over an else branch or the body of a loop. Such code
+ * is not a catch block, which we can tell because other code jumps to it.
  */
 static bool is_in_catch(const zend_op_array *code, const zend_op *first, const zend_op *at, bool patient)
 {
@@ -55,7 +56,7 @@ static bool is_in_catch(const zend_op_array *code, const zend_op *first, const z
 	for (const zend_op *op = code->opcodes; op < first; op++) {
 		end_at_targets(&catches, op);
 	}
-	/* Backwards, because each jump that shortens the span leaves more code outside of it. */
+	/* Scan backwards, because each jump that shortens the span leaves more code outside of it. */
 	for (const zend_op *op = last - 1; op >= catches.end; op--) {
 		end_at_targets(&catches, op);
 	}

@@ -4,7 +4,10 @@
 
 #include "php.h"
 
-/* Whether the frame is in such a block. patient: also in code that is reached only through a catch, and may follow it. */
+/*
+ * Whether the frame is running a catch or finally block. With `patient`, code that can only be reached through a catch
+ * block counts too, although it may lie after the end of that block.
+ */
 bool php_redislock_is_in_handler(const zend_execute_data *frame, bool patient);
 
 #endif

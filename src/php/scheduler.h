@@ -6,13 +6,13 @@
 
 extern zend_class_entry *redislock_ce_scheduler;
 
-/* Before PHP frees the objects of a request, and after it. */
+/* Call the first function before PHP frees the objects of a request, and the second one afterwards. */
 void php_redislock_scheduler_unset(void);
 void php_redislock_scheduler_end_request(void);
 
 /*
- * The end of the message for a lock that another object of this process holds, if the process uses fibers or
- * coroutines. Otherwise NULL. Looks at every object.
+ * Returns advice to append to the message for a lock that another object of this process holds. Returns NULL if the
+ * process uses neither fibers nor coroutines. It is slow, because it may look at every object.
  */
 const char *php_redislock_scheduler_advice(void);
 

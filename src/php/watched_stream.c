@@ -32,7 +32,7 @@ static int close_stream(php_stream *stream, int close_handle)
 
 	(void) close_handle;
 #ifndef PHP_WIN32
-	/* Swoole makes a socket non-blocking, and a connection may wait for its answers in recv(). */
+	/* Restore the flags. Swoole makes a socket non-blocking, but a connection may wait for its replies in recv(). */
 	if (self->process == rl_process_id()) {
 		fcntl(self->descriptor, F_SETFL, self->flags);
 	}
@@ -69,7 +69,9 @@ zend_resource *php_redislock_watched_stream(int descriptor)
 
 	*self = (watched) {.descriptor = descriptor, .process = rl_process_id()};
 #ifndef PHP_WIN32
-	/* A copy, because a forked child closes the inherited connections while its loop still watches them. */
+	/*
+	 * Duplicate the descriptor, because a forked child closes inherited connections while its loop still watches them.
+	 */
 	self->descriptor = fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 	self->flags = fcntl(descriptor, F_GETFL);
 	if (self->descriptor < 0) {

@@ -4,7 +4,10 @@
 
 #include "../../php_redislock.h"
 
-/* The caller closes it with zend_list_close(), and owns one reference. NULL: no descriptor is left. */
+/*
+ * Returns a stream for the descriptor, or NULL if the process is out of descriptors. The caller owns one reference, and
+ * closes the stream with zend_list_close().
+ */
 zend_resource *php_redislock_watched_stream(int descriptor);
 
 #endif

@@ -10,7 +10,7 @@ static bool is_digit(const char *at, const char *end)
 	return at < end && *at >= '0' && *at <= '9';
 }
 
-/* In milliseconds; 0: it is no unit. */
+/* Returns the length of the unit in milliseconds, or 0 if there is no such unit. */
 static int64_t find_unit(rl_slice name)
 {
 	static const struct {
@@ -26,7 +26,7 @@ static int64_t find_unit(rl_slice name)
 	return 0;
 }
 
-/* By hand, because strtod() follows the locale. Decimals after the sixth are dropped. */
+/* Parses the digits itself, because strtod() depends on the locale. Decimals after the sixth are dropped. */
 rl_duration_form rl_duration_parse(rl_slice text, int64_t *microseconds)
 {
 	const char *at = text.data, *end = text.data + text.length;

@@ -1,4 +1,4 @@
-/* Durations as people type them. The cases are in tests/php/include/durations.inc. */
+/* Parses durations such as "30" or "1.5m". tests/php/include/durations.inc lists what is accepted. */
 #ifndef RL_DURATION_H
 #define RL_DURATION_H
 

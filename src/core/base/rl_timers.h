@@ -1,4 +1,4 @@
-/* A priority queue of timers that are embedded in the caller's structures: a binary heap, O(log n) a change. */
+/* A priority queue of timers that are embedded in the caller's structures. A change takes O(log n) time. */
 #ifndef RL_TIMERS_H
 #define RL_TIMERS_H
 
@@ -12,14 +12,14 @@ typedef struct rl_timer {
 	void *owner;
 } rl_timer;
 
-/* All zeros: empty. */
+/* A binary heap. A zeroed structure is an empty heap. */
 typedef struct rl_timers {
 	rl_timer **heap; /* heap[0] is the earliest */
 	size_t count;
 	size_t capacity;
 } rl_timers;
 
-/* Adds a timer that is set to never. False: no memory. */
+/* Adds a timer that never fires until it is set. Returns false if there is no memory. */
 bool rl_timers_add(rl_timers *timers, rl_timer *timer, void *owner);
 
 void rl_timers_set(rl_timers *timers, rl_timer *timer, int64_t at);

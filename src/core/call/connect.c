@@ -22,14 +22,17 @@ static rl_connection *take_from_pool(const rl_call *call)
 	connection = rl_pool_take_bounded(pool, call->server, call->failed == call->server);
 	if (connection != NULL && rl_connection_has_probe(connection) && !call->in_passing
 		&& rl_call_now(call) - rl_connection_opened_at(connection) > PATIENCE_US) {
-		/* The path of an old probe may be dead, while a new connection would reach the server. */
+		/* Replace an old probe. Its network path may be dead, while a new connection would reach the server. */
 		rl_pool_discard(pool, connection);
 		connection = rl_pool_take_bounded(pool, call->server, true);
 	}
 	return connection;
 }
 
-/* A probe stands for the command, so it gets the command's time, and its repeat. */
+/*
+ * Waits for a new connection to become ready. A probe is sent in place of the command, so it gets the command's
+ * timeout, and is retried as the command would be.
+ */
 static rl_waited wait_until_ready(rl_call *call, rl_connection *connection, int64_t moment, int64_t until)
 {
 	const rl_client *client = call->client;
@@ -68,7 +71,10 @@ static rl_connection *connect_to_server(rl_call *call, rl_connection *connection
 	}
 	call->send_moment = 0;
 	how = wait_until_ready(call, connection, moment, until);
-	/* A refusal costs no time, and may concern only this client: its login, its TLS settings, its descriptors. */
+	/*
+	 * Only a timeout or a slow failure marks the server as unreachable. A quick refusal costs no time, and its cause
+	 * may lie with this client: its login, its TLS settings or its descriptors.
+	 */
 	unreachable = how == RL_WAITED_TIMEOUT
 		? !rl_connection_is_probing(connection)
 		: how == RL_WAITED_FAILED && rl_call_now(call) - moment - (call->end - end) >= PATIENCE_US;

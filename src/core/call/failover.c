@@ -4,9 +4,9 @@
 #include "../routing/rl_discovery.h"
 
 enum {
-	/* While a master is silent, the others are asked this often whether it was replaced. */
+	/* While a master is silent, the sentinels or other nodes are asked this often whether it was replaced. */
 	DISCOVER_EVERY_US = 400 * RL_US_PER_MS,
-	/* Their connections are polled, which keeps the wait for a healthy master down to one system call. */
+	/* How often their connections are polled. Polling keeps the wait for a healthy master down to one system call. */
 	DISCOVERY_STEP_US = 10 * RL_US_PER_MS
 };
 
@@ -38,13 +38,16 @@ bool rl_call_is_replaced(const rl_call *call)
 		rl_sentinels_ask(&sentinels, call->client, moment, call->end);
 		master = rl_sentinels_decide(&sentinels);
 	} else {
-		/* Another fiber may have asked them. */
+		/* Look at the map, because another fiber may have asked the sentinels. */
 		master = rl_masters_owner(call->client->masters, call->slot);
 	}
 	return master != NULL && master != call->server;
 }
 
-/* Lets code of the application run meanwhile. False: it stopped the call or forked, and the question is over. */
+/*
+ * Waits for the sentinels to answer, and lets application code run meanwhile. Returns false if that code stopped the
+ * call or forked, which ends the query.
+ */
 static bool await_sentinels(rl_call *call, rl_sentinels *sentinels)
 {
 	const int process = call->process;
@@ -108,7 +111,7 @@ static bool has_new_master(const rl_call *call, const rl_endpoint *before)
 	return master != NULL && master != before && master != call->server;
 }
 
-/* Runs the application's login callback if the discovery needs it. RL_WAITED_TIMEOUT: the wait goes on. */
+/* Runs the login callback if the discovery needs it. Returns RL_WAITED_TIMEOUT if the wait should continue. */
 static rl_waited log_in(rl_call *call, const rl_discovery *discovery)
 {
 	rl_connection *connection = rl_discovery_asks_login(discovery);
@@ -121,7 +124,7 @@ static rl_waited log_in(rl_call *call, const rl_discovery *discovery)
 	return stop ? RL_WAITED_STOPPED : RL_WAITED_TIMEOUT;
 }
 
-/* Waits as rl_call_wait_for() does, with one discovery beside it. */
+/* Waits as rl_call_wait_for() does, and meanwhile asks once whether the master has been replaced. */
 static rl_waited wait_and_discover(rl_call *call, rl_connection *connection, const rl_reply **reply, int64_t until)
 {
 	const rl_endpoint *master = known_master(call);
@@ -154,9 +157,9 @@ static rl_waited wait_and_discover(rl_call *call, rl_connection *connection, con
 static rl_waited wait_until_replaced(rl_call *call, rl_connection *connection, const rl_reply **reply, int64_t moment,
 	int64_t until)
 {
-	/* Counted back from the end of the call, which a login callback moves. */
+	/* The deadline is kept relative to call->end, because a login callback can postpone call->end. */
 	const int64_t reserve = call->end - until;
-	/* A master that has already failed in this call is likely to be replaced soon. */
+	/* Ask sooner if the master has already failed in this call, because it is likely to be replaced soon. */
 	const int64_t delay = call->failed == call->server ? DISCOVER_EVERY_US / 4 : DISCOVER_EVERY_US;
 	rl_waited how = rl_call_wait_for(call, connection, reply, moment, rl_clock_earlier(until, moment + delay));
 	const rl_endpoint *master = how == RL_WAITED_TIMEOUT ? known_master(call) : NULL;
@@ -167,7 +170,10 @@ static rl_waited wait_until_replaced(rl_call *call, rl_connection *connection, c
 		if (moment >= until) {
 			break;
 		}
-		/* Without a known master, any table would look like a change. A server that is sending one is not silent. */
+		/*
+		 * Just wait if no master is known, because any slot table would then look like a change. Also wait if the
+		 * server is in the middle of sending its table, because it is not silent.
+		 */
 		if (master == NULL || rl_connection_is_in_table(connection)) {
 			return rl_call_wait_for(call, connection, reply, moment, until);
 		}

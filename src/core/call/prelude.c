@@ -22,7 +22,7 @@ static void choose(rl_prelude *prelude, const rl_call *call, const rl_command *c
 	rl_masters *masters = call->client->masters;
 
 	if (rl_masters_is_cluster(masters)) {
-		/* A new connection may lead to another cluster that has the address by now. Its table shows that. */
+		/* Ask for the slot table on a new connection, because the address may belong to another cluster by now. */
 		masters->changed = masters->changed || !call->reused;
 		if (call->server->foreign || (!call->asking && rl_masters_want_slots(masters, moment))) {
 			prelude->commands[prelude->count++] = RL_PRELUDE_SLOTS;

@@ -1,12 +1,12 @@
 /*
- * Fibers wait for a silent server together, on one probe, and suspend meanwhile. A command of each would block the loop
- * for a timeout, one after the other.
+ * When a server is silent, all fibers that need it share one probe, and suspend until it is answered. If each fiber
+ * sent its own command, each in turn would block the loop for a whole timeout.
  */
 #include "rl_call_private.h"
 #include "rl_scheduler.h"
 
 enum {
-	/* One fiber looks at the probe this often. Another one takes over if it has not done so for a while. */
+	/* One fiber checks the probe every CHECK_US. If it has not done so for TAKE_OVER_US, another fiber takes over. */
 	CHECK_US = 5 * RL_US_PER_MS,
 	TAKE_OVER_US = 50 * RL_US_PER_MS,
 	/* The other fibers sleep longer the more there are, so that resuming them takes a bounded share of the loop. */
@@ -16,7 +16,7 @@ enum {
 	DISCOVER_FOR_US = 100 * RL_US_PER_MS
 };
 
-/* Goes on with the probe. It may run the application's login callback. */
+/* Advances the probe and records the server's state. It may run the application's login callback. */
 static void check_probe(rl_call *call)
 {
 	const rl_client *client = call->client;
@@ -36,7 +36,7 @@ static void check_probe(rl_call *call)
 	}
 	moment = rl_call_now(call);
 	if (probe == NULL || rl_connection_receive(probe, &nothing) == RL_FAILED) {
-		/* That took no time, so each fiber can get its own error. */
+		/* The server is no longer silent. This failure took no time, so each fiber can try and get its own error. */
 		rl_pool_note_failure(pool, call->server, false, moment);
 		rl_pool_drop(pool, probe);
 		return;
@@ -51,7 +51,7 @@ static void check_probe(rl_call *call)
 		}
 	}
 	if (age >= patience && !rl_connection_is_ready(probe)) {
-		/* Its path may be dead, while a new connection would reach the server. */
+		/* Replace the probe. Its network path may be dead, while a new connection would reach the server. */
 		rl_pool_discard(pool, probe);
 	} else {
 		rl_pool_give(pool, probe);
@@ -82,12 +82,15 @@ static void give_up(rl_call *call, rl_exchange *exchange, int64_t moment)
 	}
 	rl_call_note_failure(call, true);
 	if (moment >= call->wait_until + call->client->timeout_us) {
-		/* The last try has had its time. What is left of the budget is for the other fibers to end in. */
+		/*
+		 * End the call, because its last try has had a full timeout. The other fibers need the remaining time to end
+		 * their own calls.
+		 */
 		call->end = rl_clock_earlier(call->end, moment);
 	}
 }
 
-/* False: the fiber cannot suspend. */
+/* Suspends the fiber until it should look at the server's state again. Returns false if it cannot suspend. */
 static bool suspend(rl_call *call, bool checks, int64_t moment, int64_t until)
 {
 	rl_scheduler *scheduler = call->scheduled->scheduler;
@@ -123,7 +126,7 @@ bool rl_call_await_recovery(rl_call *call, int64_t until, rl_exchange *exchange)
 			break;
 		}
 		if (health == NULL || !health->silent) {
-			/* The connection of the probe is new enough. */
+			/* The call may use the probe's connection, which is new enough to be trusted. */
 			call->failed = NULL;
 			return true;
 		}

@@ -11,7 +11,7 @@
 typedef struct rl_batch rl_batch;
 
 typedef enum rl_batch_state {
-	RL_BATCH_PENDING, /* on a quorum some requests may be answered already, which is final */
+	RL_BATCH_PENDING, /* some outcomes are still open; on a quorum, a YES or NO is already final */
 	RL_BATCH_DECIDED, /* the requests have their outcomes, but slower nodes of a quorum are still at work */
 	RL_BATCH_DONE
 } rl_batch_state;
@@ -28,8 +28,8 @@ void rl_batch_run(rl_call *call, const rl_request_kind *kind, rl_request **reque
 void rl_batch_route(const rl_client *client, rl_request *request, int64_t moment);
 
 /*
- * A batch of routed requests. The call and the array, which is reordered, must outlive it. limit_us: caps the client's
- * timeouts. NULL: no memory.
+ * Creates a batch of routed requests, or returns NULL if there is no memory. The call and the array, which is
+ * reordered, must outlive the batch. limit_us caps the client's timeouts.
  */
 rl_batch *rl_batch_new(rl_call *call, const rl_request_kind *kind, rl_request **requests, int count, int64_t limit_us);
 
@@ -42,23 +42,23 @@ bool rl_batch_has_failed(const rl_batch *batch);
 /* Stops waiting, sets the outcomes, and returns the connections to the pool. */
 void rl_batch_cancel(rl_batch *batch);
 
-/* Touches no connection. NULL is allowed. */
+/* Frees the batch without touching a connection. NULL is allowed. */
 void rl_batch_free(rl_batch *batch);
 
-/* The functions below are for a caller that decides by itself when a quorum has said enough. */
+/* The functions below are for a caller that decides by itself when a quorum has cast enough votes. */
 
 enum {
-	/* How long a new connection may take to a node that should know of the lock, once the majority is there. */
+	/* After a majority has answered, how long to wait for a connection to another node that should have the lock. */
 	RL_BATCH_REACH_US = 250 * 1000
 };
 
-/* The pipeline of each node. */
+/* Returns an array with the pipeline of each node. */
 rl_pipeline *rl_batch_nodes(rl_batch *batch);
 
-/* Like rl_batch_step(), but it decides nothing and keeps the connections. True: no pipeline is at work. */
+/* Like rl_batch_step(), but it sets no outcomes and keeps the connections. Returns true if no pipeline is working. */
 bool rl_batch_advance(rl_batch *batch);
 
-/* Blocks until a pipeline can go on, and until that moment at most. Code of the application may run meanwhile. */
+/* Blocks until a pipeline can continue, or until that moment. Application code may run meanwhile. */
 void rl_batch_wait(rl_batch *batch, int64_t until);
 
 /* Counts the votes so far on the request with that index. */
@@ -70,7 +70,10 @@ void rl_batch_tally(const rl_batch *batch, int index, rl_tally *tally);
  */
 void rl_batch_reach(rl_batch *batch, rl_node_set nodes, int64_t patience_us);
 
-/* The nodes that have failed lately, and have not answered since. resting: only those to leave alone for now. */
+/*
+ * Returns the nodes that have failed recently and have not answered since. With `resting`, it returns only those whose
+ * back-off has not ended.
+ */
 rl_node_set rl_batch_suspects(const rl_call *call, bool resting);
 
 #endif

@@ -9,8 +9,9 @@ typedef enum rl_prelude_command {
 	RL_PRELUDE_SLOTS,
 	RL_PRELUDE_ROLE,
 	/*
-	 * A release by token and a forced release do not say which acquisition they end. Fence and holder do, so that a new
-	 * master can get the same release without harm to a later holder.
+	 * These two read the lock's fencing token and holder. A release by owner token and a forced release do not say
+	 * which acquisition they end. With these values, the release can be repeated on a new master without harming a
+	 * later holder.
 	 */
 	RL_PRELUDE_FENCE,
 	RL_PRELUDE_HOLDER,
@@ -30,14 +31,17 @@ typedef struct rl_prelude {
 	char holder[RL_PRELUDE_HOLDER_SIZE];
 } rl_prelude;
 
-/* Sends what is due ahead of the command. checks_role: also if the connection has checked it when it was opened. */
+/*
+ * Sends the commands that have to precede this one. With checks_role, it also asks for the server's role on a reused
+ * connection. A new connection has just checked that itself.
+ */
 void rl_prelude_send(rl_prelude *prelude, rl_call *call, rl_connection *connection, const rl_command *command,
 	bool checks_role, int64_t moment);
 
-/* Reads the reply to its command number i. False: the script ran on the wrong server; call->error says why. */
+/* Reads the reply to command i of the prelude. Returns false if this is the wrong server; call->error says why. */
 bool rl_prelude_read(rl_prelude *prelude, rl_call *call, int i, const rl_reply *reply);
 
-/* If the answered command was a release, remembers it for the next master. freed: it found the lock and freed it. */
+/* If the answered command was a release, remembers it for the next master. `freed` says that it freed the lock. */
 void rl_prelude_note_release(const rl_prelude *prelude, const rl_call *call, const rl_command *command, bool freed,
 	int64_t moment);
 

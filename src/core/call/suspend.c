@@ -2,7 +2,10 @@
 
 #include "rl_call_private.h"
 
-/* A loop that resumes us late says nothing about Redis, so the commands that follow keep their time. */
+/*
+ * Extends the call by the time that the loop resumed it too late. That delay says nothing about Redis, so it must not
+ * shorten the timeouts of the commands that follow.
+ */
 static void credit_lateness(rl_call *call, int64_t until)
 {
 	const int64_t late = rl_call_now(call) - (until > call->wait_until ? until : call->wait_until);

@@ -1,4 +1,4 @@
-/* The credentials of a DSN: before its '@', or in the options of other clients. */
+/* Reads the credentials of a DSN, from the part before its '@' or from the options that other clients use. */
 #include "rl_dsn_private.h"
 
 #include <stdlib.h>
@@ -21,7 +21,7 @@ static bool copy(char **to, const char *text, rl_error *error)
 	return true;
 }
 
-/* Clients disagree on which of two values wins, so they must be equal. */
+/* Sets a user or password. If it is given twice, both values must be equal, because clients disagree on which wins. */
 static bool merge(char **to, const char *text, rl_error *error)
 {
 	if (is_empty(text)) {
@@ -43,7 +43,7 @@ static bool merge_login(rl_endpoint *endpoint, const char *user, const char *pas
 	return merge(&endpoint->password, password, error) && merge(&endpoint->user, user, error);
 }
 
-/* auth is a password, or a list of user and password. */
+/* Applies the "auth" option, which is either a password or a list of user and password. */
 static bool read_auth(char *const *values, rl_endpoint *endpoint, rl_error *error)
 {
 	const char *user = values[RL_DSN_AUTH_USER], *password = values[RL_DSN_AUTH];
@@ -58,7 +58,7 @@ static bool read_auth(char *const *values, rl_endpoint *endpoint, rl_error *erro
 	if (endpoint->sentinel == NULL) {
 		return merge_login(endpoint, user, password, error);
 	}
-	/* As in Symfony, it is for the sentinels, and also for a master that has no login of its own. */
+	/* As in Symfony, "auth" applies to the sentinels, and also to a master that has no login of its own. */
 	return merge(&endpoint->sentinel_user, user, error) && merge(&endpoint->sentinel_password, password, error)
 		&& (endpoint->user != NULL || endpoint->password != NULL || merge_login(endpoint, user, password, error));
 }
@@ -67,7 +67,7 @@ bool rl_dsn_login(rl_slice info, const rl_dsn_query *query, rl_endpoint *endpoin
 {
 	rl_slice user = {NULL, 0}, password = info;
 
-	/* A single word is the password, as for redis-cli, unless a callback supplies that. */
+	/* A single word is the password, as for redis-cli. If a callback supplies the password, the word is the user. */
 	if (endpoint->asks_login || rl_dsn_has(info, ':')) {
 		user = rl_dsn_split(&password, ':');
 	}

@@ -1,7 +1,7 @@
 /* The names of DSN options: ours, and those of phpredis, Predis, Symfony and Laravel. */
 #include "rl_dsn_private.h"
 
-/* The first name is the one used in messages. */
+/* Each option's names, separated by spaces. The first name is the one used in messages. */
 static const char *const names[RL_DSN_UNKNOWN] = {
 	[RL_DSN_DB] = "db database dbindex",
 	[RL_DSN_CONNECT_TIMEOUT] = "connect_timeout",
@@ -27,7 +27,7 @@ static const char *const names[RL_DSN_UNKNOWN] = {
 	[RL_DSN_SELF_SIGNED] = "allow_self_signed ssl[allow_self_signed] stream[allow_self_signed]",
 	[RL_DSN_SEED] = "seed seed[]",
 	[RL_DSN_HOST] = "host[]",
-	/* These tune another client. None of them changes the server, the login, the database or the keys. */
+	/* These options only tune other clients. None of them changes the server, the login, the database or the keys. */
 	[RL_DSN_IGNORED] =
 		("alias async_connect backoff_algorithm backoff_base backoff_cap class client_info "
 		 "cluster_command_timeout conn_uid failover lazy max_retries name persistent persistent_id protocol "

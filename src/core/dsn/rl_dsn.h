@@ -1,4 +1,4 @@
-/* From the text of a DSN to an endpoint. */
+/* Parses the text of a DSN into an endpoint. */
 #ifndef RL_DSN_H
 #define RL_DSN_H
 
@@ -10,7 +10,7 @@
  */
 rl_endpoint *rl_endpoint_parse(const char *dsn, size_t length, rl_error *error);
 
-/* The same for a DSN with a user and no password, redis://user@host: each connection asks for its log-in. */
+/* The same for a DSN such as redis://user@host, whose password the login callback supplies for each connection. */
 rl_endpoint *rl_endpoint_parse_asking(const char *dsn, size_t length, rl_error *error);
 
 /* The text inside the quotes that enclose a DSN or a list of them; without such quotes, the text as it is. */

@@ -1,11 +1,13 @@
 #include "rl_repairer.h"
 
 enum {
-	/* Until a lease is renewed again whose repair had to wait for another one. */
+	/* If a lease's repair has to wait for another repair, the lease is renewed again after this time. */
 	BUSY_PAUSE_US = 250 * RL_US_PER_MS
 };
 
-/* The nodes that may lack the lease. 0: none, or the lease is over. */
+/*
+ * Returns the nodes that may lack the lock. Returns 0 if there are none, or if the renewal failed or the lease ended.
+ */
 static uint32_t suspects_of(const rl_repairer *repairer, const rl_request *renewal, const rl_refusals *refusals)
 {
 	const rl_scheduled_lease *lease = renewal->subject;
@@ -81,7 +83,7 @@ void rl_repairer_step(rl_repairer *repairer, rl_watchlist *watchlist)
 		const rl_repair_item *item = &repairer->items[i];
 
 		if (item->retry_at != 0) {
-			/* A lease begins with its rl_kept. */
+			/* The cast is safe because rl_kept is the first member of rl_scheduled_lease. */
 			rl_schedule_renew_by(repairer->schedule, (rl_scheduled_lease *) item->kept, item->retry_at);
 		}
 	}

@@ -11,7 +11,7 @@
 
 typedef struct rl_renewer {
 	struct rl_renewer *next;
-	/* A copy with its own connections and map, because those of a client are not thread-safe. */
+	/* A copy of the client, with its own connections and map of masters, because those are not thread-safe. */
 	rl_client *client;
 	rl_runtime runtime;
 	rl_schedule schedule;
@@ -19,16 +19,19 @@ typedef struct rl_renewer {
 	struct master_queue *queues;
 } rl_renewer;
 
-/* runtime: supplies the clock and the counters. NULL: no memory. */
+/* Creates a renewer that uses the clock and the counters of `runtime`. Returns NULL if there is no memory. */
 rl_renewer *rl_renewer_new(const rl_client *client, const rl_runtime *runtime);
 
-/* Does what is possible now, and adds the connections that it waits for. Returns when its next timer is due. */
+/*
+ * Does all the work that is possible without blocking, and adds the connections that it waits for to the watchlist.
+ * Returns when its next timer is due.
+ */
 int64_t rl_renewer_step(rl_renewer *renewer, rl_watchlist *watchlist);
 
 /* Whether it has nothing left to do. */
 bool rl_renewer_is_idle(const rl_renewer *renewer);
 
-/* Closes its connections without sending anything, so a forked child can call it too. */
+/* Frees the renewer. It closes its connections without sending anything, so a forked child can call it too. */
 void rl_renewer_free(rl_renewer *renewer);
 
 #endif

@@ -1,4 +1,4 @@
-/* The renewal thread's repairs on a quorum, see ../lock/rl_repair.h. One runs at a time, beside the renewals. */
+/* Runs the renewal thread's repairs on a quorum, one at a time, alongside the renewals. See ../quorum/rl_repair.h. */
 #ifndef RL_REPAIRER_H
 #define RL_REPAIRER_H
 
@@ -10,7 +10,7 @@ typedef struct rl_repairer {
 	const rl_client *client;
 	rl_schedule *schedule;
 
-	rl_repair *repair;     /* NULL: none runs */
+	rl_repair *repair;     /* the running repair, or NULL */
 	rl_repair_item *items; /* each holds a reference to its lease and to its copies */
 	int count;
 	rl_call call;
@@ -18,12 +18,12 @@ typedef struct rl_repairer {
 } rl_repairer;
 
 /*
- * After a batch of renewals has given back its connections: begins a repair of the leases that a node may lack. A lease
- * that cannot be repaired now gets an early renewal.
+ * Begins a repair of the renewed leases that a node may lack. A lease that cannot be repaired now gets an early
+ * renewal. Call this after the batch of renewals has given back its connections.
  */
 void rl_repairer_consider(rl_repairer *repairer, rl_request *const *renewals, int count);
 
-/* Does what is possible now, and adds the connections that it waits for. */
+/* Advances the repair without blocking, and adds the connections that it waits for to the watchlist. */
 void rl_repairer_step(rl_repairer *repairer, rl_watchlist *watchlist);
 
 /* Ends the repair without touching a connection. */

@@ -1,6 +1,6 @@
 /*
- * What one ownership on a quorum needs to copy its lock to a node, and what it must remember of its copies. The owner
- * and the renewal thread share it. See rl_repair.h.
+ * What one acquisition on a quorum needs in order to copy its lock to a node, and what it remembers about its copies.
+ * The owner and the renewal thread share it. See ../quorum/rl_repair.h.
  */
 #ifndef RL_COPIES_H
 #define RL_COPIES_H
@@ -14,7 +14,7 @@
 typedef struct rl_copies {
 	atomic_int references;
 	/* These never change. The texts are in the same block of memory. */
-	rl_keys keys; /* only what a renewal names */
+	rl_keys keys; /* only the keys that a renewal needs */
 	rl_slice fence_key;
 	rl_slice node_key;
 	rl_slice details_key;
@@ -26,8 +26,8 @@ typedef struct rl_copies {
 	int64_t retention_ms;
 
 	_Atomic int64_t not_before; /* the earliest start of the next repair; INT64_MAX while one runs */
-	_Atomic int64_t checked_at; /* refusals up to this moment are dealt with */
-	int64_t next_await;         /* the owner's: when it may wait for slow nodes again */
+	_Atomic int64_t checked_at; /* refusals up to this moment have been dealt with */
+	int64_t next_await;         /* when the owner may wait for slow nodes again; only the owner uses it */
 	/* Only the running repair uses these. */
 	int64_t repairs;
 	int64_t pause_us;
@@ -35,7 +35,7 @@ typedef struct rl_copies {
 	_Atomic uint32_t nodes; /* a bit for each node that may have a copy */
 } rl_copies;
 
-/* One user less; the last one frees it. NULL is allowed. */
+/* Drops one reference, and frees the structure with the last one. NULL is allowed. */
 static inline void rl_copies_release(rl_copies *copies)
 {
 	if (copies != NULL && atomic_fetch_sub(&copies->references, 1) == 1) {

@@ -1,6 +1,6 @@
 /*
- * Under a scheduler, the fibers of a thread that wait for one lock form a line. Only the first one talks to Redis, so
- * they need one connection between them, and other processes do not queue behind all of them.
+ * Under a scheduler, the fibers of a thread that wait for one lock form a line. Only the first fiber talks to Redis, so
+ * the whole line needs one connection, and other processes do not have to wait behind all of its fibers.
  */
 #ifndef RL_LINE_H
 #define RL_LINE_H
@@ -8,10 +8,10 @@
 #include "../call/rl_scheduler.h"
 #include "rl_lock.h"
 
-/* rl_topology.acquire(), after waiting in line. The lock may be held although the result is RL_INTERRUPTED. */
+/* Waits in line, then calls rl_topology.acquire(). The lock may be held even if the result is RL_INTERRUPTED. */
 rl_status rl_line_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen);
 
-/* Lets the next fiber try at once. Only under a scheduler, whose code it may run. */
+/* Lets the next fiber try at once after a release. It requires a scheduler, and may run that scheduler's code. */
 void rl_line_note_release(const rl_lock *lock, const rl_client *client);
 
 /* Whether fibers are in line for any of these locks. */

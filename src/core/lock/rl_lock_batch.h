@@ -8,20 +8,20 @@
 #include "rl_member.h"
 
 /*
- * Returns how many locks at the front were taken. Those behind the first gap are released at once,
- * because waiting for one lock while holding a later one could deadlock.
+ * Acquires the first `count` members, and returns how many were acquired before the first one that was not. Any later
+ * ones are released at once, because waiting for one lock while holding a later one could deadlock.
  *
- * probes: for so many members after the first `count`, the same round trip only asks whether they are held.
+ * In the same round trip, it asks whether the next `probes` members are held, without acquiring them.
  */
 int rl_lock_batch_acquire(rl_call *call, rl_member *members, int count, int probes);
 
-/* Of a member's request. Only a probe has a kind of its own. */
+/* Whether a member's request is a probe. Only a probe has a kind of its own. */
 static inline bool rl_lock_batch_is_probe(const rl_request *request)
 {
 	return request->kind != NULL;
 }
 
-/* How many of these probed members, from the front, were free. */
+/* Returns how many of these probed members were free, up to the first one that was not. */
 int rl_lock_batch_count_free(const rl_member *members, int probes);
 
 void rl_lock_batch_renew(rl_call *call, rl_member *members, int count);

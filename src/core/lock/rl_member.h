@@ -1,4 +1,4 @@
-/* One lock's part in a call of a set. */
+/* The state of one lock during a call on its lock set. */
 #ifndef RL_MEMBER_H
 #define RL_MEMBER_H
 
@@ -14,13 +14,13 @@ typedef struct rl_member {
 	rl_lock *lock;
 	int64_t lease_ms;
 	bool done;        /* later batches skip it */
-	rl_status status; /* once it is done */
+	rl_status status; /* the result, once `done` is set */
 	bool maybe_run;   /* a command was sent, and its outcome is unknown */
 	rl_before before;
 	rl_request request;
 } rl_member;
 
-/* The token of the acquire that is under way. */
+/* Returns the owner token of the acquire that is in progress. */
 static inline rl_slice rl_lock_newest_token(const rl_lock *lock)
 {
 	return rl_slice_make(lock->unanswered[lock->unanswered_count - 1], RL_TOKEN_LENGTH);

@@ -6,7 +6,7 @@
 #include <string.h>
 
 enum {
-	/* Servers that are gone for good never answer, so their records have to make way. */
+	/* The most records in a list. A server that is gone for good never answers, so old records must be evicted. */
 	RECORDS_MAX = 64,
 	LEAST_BACKOFF_US = 20 * RL_US_PER_MS,
 	MOST_BACKOFF_US = 2000 * RL_US_PER_MS

@@ -1,4 +1,4 @@
-/* What pool.c (taking and giving back) and pool_health.c (servers that fail) share, and nobody else. */
+/* The internals of a pool. Only pool.c and pool_health.c include this file. */
 #ifndef RL_POOL_PRIVATE_H
 #define RL_POOL_PRIVATE_H
 
@@ -29,9 +29,9 @@ struct rl_pool {
 	int64_t idle_us; /* after this time without a command an idle connection is closed */
 	rl_returned *returned;
 	rl_health *health;
-	bool used; /* since the last request has ended */
+	bool used; /* the pool has been used since the last request ended */
 	bool parks_nothing;
-	int broken; /* connections that were, and in whose place none was opened yet */
+	int broken; /* how many connections have broken and have not been replaced yet */
 };
 
 static inline bool leads_to(const entry *each, const rl_endpoint *server)
@@ -43,8 +43,9 @@ static inline bool leads_to(const entry *each, const rl_endpoint *server)
 bool rl_pool_is_stalled(const rl_pool *pool, const rl_endpoint *server);
 
 /*
- * A new connection broke before its first answer, and after its call had ended. A quorum does not wait for its slowest
- * node, so without this every call would try that node again. One that has worked says nothing about the next.
+ * Backs off from a server whose new connection broke before its first answer, and after its call had ended. A quorum
+ * does not wait for its slowest node, so without this every call would try that node again. This does not apply to a
+ * connection that once worked, because its failure says nothing about a new one.
  */
 void rl_pool_note_late_failure(rl_pool *pool, const rl_endpoint *server);
 

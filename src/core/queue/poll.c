@@ -10,22 +10,28 @@
 enum {
 	/* A batch of this size keeps Redis busy for a few milliseconds. */
 	BATCH_MAX = 200,
-	/* The rest after a batch: so many times its duration, within these limits. */
+	/* After a batch, the sender rests for REST_FACTOR times the batch's duration, within these limits. */
 	REST_FACTOR = 4,
 	LEAST_REST_US = 10 * RL_US_PER_MS,
 	MOST_REST_US = 500 * RL_US_PER_MS,
-	/* Between two looks at one lock. The pause doubles. */
+	/* The limits of the pause between two polls of one lock, which doubles each time. */
 	LEAST_PAUSE_US = 10 * RL_US_PER_MS,
 	MOST_PAUSE_US = 250 * RL_US_PER_MS,
 	/* How long Redis keeps a reservation for a waiter. */
 	RESERVATION_MS = 500,
-	/* A sleeping fiber resumes this often: it may have lost a lock that it holds, or the scheduler a wake-up. */
+	/*
+	 * How often a sleeping fiber resumes. It may have lost a lock that it holds, or the scheduler may have lost a
+	 * wake-up.
+	 */
 	RECHECK_US = RL_US_PER_S,
-	/* And later by this much for each name, so that resuming them all takes a bounded share of the loop. */
+	/*
+	 * That interval grows by this much for each lock name, so that resuming all fibers takes a bounded share of the
+	 * loop's time.
+	 */
 	RECHECK_PER_NAME_US = 500
 };
 
-/* Too large for the stack of a fiber. */
+/* One batch of polls. It is allocated on the heap, because it is too large for the stack of a fiber. */
 typedef struct round {
 	int count;
 	rl_request requests[BATCH_MAX];
@@ -73,7 +79,10 @@ static void build_inspect(const rl_call *call, const rl_request *request, rl_com
 {
 	(void) call;
 	rl_command_inspect(command, ((const rl_scheduled *) request->subject)->poll.keys);
-	/* A poll does not read the details, and the script would take their key for that of the holders. */
+	/*
+	 * Leave out the key of the details. A poll does not read them, and the script would mistake that key for the key of
+	 * the holders.
+	 */
 	command->optional_keys = 0;
 }
 
@@ -88,11 +97,14 @@ static rl_request_outcome read_inspect(const rl_reply *reply, int64_t *left_ms)
 	return inspection.held ? RL_REQUEST_NO : RL_REQUEST_YES;
 }
 
-/* YES: the lock is free or reserved. A poke announces the waiter too, so it is only for servers with a queue. */
+/*
+ * For both kinds, YES means that the lock is free or reserved. A poke also announces the waiter, so it is only used on
+ * servers that have a wait list.
+ */
 static const rl_request_kind pokes = {.build = build_poke, .read = read_poke};
 static const rl_request_kind inspections = {.build = build_inspect, .read = read_inspect, .advisory = true};
 
-/* Takes the waiters that are due and can share a batch, those first that have waited longest. */
+/* Collects the waiters that are due and can share a batch, beginning with those that have waited longest. */
 static void gather(const rl_polls *polls, int process, int64_t moment, round *round)
 {
 	const rl_client *client = NULL;
@@ -112,14 +124,16 @@ static void gather(const rl_polls *polls, int process, int64_t moment, round *ro
 	}
 }
 
-/* True: the fiber has to act on it. */
+/* Passes the result of a poll on to its waiter. Returns true if the fiber must be woken to act on it. */
 static bool deliver(rl_polls *polls, const rl_request *request, int64_t moment)
 {
 	rl_scheduled *waiter = request->subject;
 	rl_poll *poll = &waiter->poll;
 	const bool held = request->outcome == RL_REQUEST_NO;
 
-	/* This very poke may have reserved permits for the ticket, which only the next one shows. */
+	/*
+	 * Poll again at once if this poke may have reserved permits for the ticket, because only the next poke shows that.
+	 */
 	poll->hurried = held && poll->repeats && !poll->hurried && waiter->ticket[0] != '\0' && request->value >= 0
 		&& request->value <= RESERVATION_MS;
 	unlink_poll(polls, waiter);
@@ -136,7 +150,7 @@ static bool deliver(rl_polls *polls, const rl_request *request, int64_t moment)
 	return !held;
 }
 
-/* The waiters of a silent server wait for its probe instead, which does not block the loop. */
+/* Whether the request's server is silent. Its waiters then wait for the shared probe, which does not block the loop. */
 static bool is_silent(const rl_client *client, const rl_request *request, int64_t moment)
 {
 	const rl_endpoint *server = rl_masters_can_change(client->masters)
@@ -154,7 +168,10 @@ static bool needs_login(const rl_client *client, const rl_endpoint *node)
 	return node->asks_login && (connection == NULL || rl_connection_asks_login(connection));
 }
 
-/* No code of the application runs meanwhile, so no waiter leaves. A waiter's own try reports what goes wrong. */
+/*
+ * Sends the polls and waits for their replies. No application code runs meanwhile, so no waiter can leave. Errors are
+ * ignored here, because each waiter's own try reports them.
+ */
 static void send_batch(round *round, int64_t moment)
 {
 	const rl_poll *first = &((rl_scheduled *) round->requests[0].subject)->poll;
@@ -243,7 +260,7 @@ void rl_poll_join(rl_call *call, const rl_keys *keys, int64_t due_at)
 	};
 	link_poll(polls, waiter, false);
 	if (due_at < polls->due_at || polls->first == waiter) {
-		/* The sender would sleep beyond that moment. */
+		/* Become the sender, because the present sender would sleep past that moment. */
 		polls->due_at = due_at;
 		polls->sender = waiter;
 	}

@@ -3,13 +3,13 @@
 #include "../call/rl_batch.h"
 #include "../lock/rl_commands.h"
 
-/* What the nodes have said of one lock. */
+/* The nodes' answers for one lock of the set. */
 typedef struct grant {
 	rl_member *member;
 	rl_slice node_key;
 	int64_t proposal; /* our wall clock in microseconds; the same for all nodes */
-	int64_t fence;    /* the largest that was granted */
-	int agreed;       /* how many nodes have granted that one */
+	int64_t fence;    /* the largest fencing token that a node has granted */
+	int agreed;       /* how many nodes have granted exactly that token */
 	rl_request request;
 } grant;
 
@@ -18,7 +18,7 @@ static rl_slice token_of(const grant *grant)
 	return rl_lock_newest_token(grant->member->lock);
 }
 
-/* quorum_acquire and raise begin alike. */
+/* Adds the keys and the first arguments, which are the same for the scripts quorum_acquire and raise. */
 static void begin_command(const rl_call *call, const grant *grant, int64_t number, rl_command *command)
 {
 	rl_command_add_key(command, grant->member->lock->keys.lock);
@@ -93,7 +93,10 @@ static void copy_outcome(const grant *grant)
 	result->sent_at = grant->request.sent_at;
 }
 
-/* The lease still counts from the first round. Until this one succeeds, the lock is held and has no fence. */
+/*
+ * Runs a second round for the locks whose fencing token is not yet stored on a majority. Until this round succeeds,
+ * such a lock is held but has no fencing token. Its lease still counts from the first round.
+ */
 static void raise_fences(rl_call *call, grant *grants, int count)
 {
 	static const rl_request_kind kind = {.build = build_raise,

@@ -1,4 +1,4 @@
-/* When an acquire on a quorum tries again: after a split vote, and while it waits for a holder or for nodes. */
+/* Decides when an acquire on a quorum tries again: after a split vote, and while it waits for a holder or for nodes. */
 #include "rl_quorum.h"
 
 #include "../base/rl_clock.h"
@@ -7,27 +7,33 @@
 #include "rl_quorum_attempt.h"
 
 enum {
-	/* Shorter pauses would all be the same, because poll() counts in milliseconds. */
+	/*
+	 * The least time that is assumed for a round trip. Shorter pauses would all be equal, because poll() counts in
+	 * milliseconds.
+	 */
 	LEAST_ROUND_TRIP_US = RL_US_PER_MS,
 	MOST_DOUBLINGS = 5,
-	/* The rival on the first node has won by then, or will not. Only a majority can show that it is the holder. */
+	/*
+	 * How often in a row a call yields to the rival on the first node. By then that rival has won, or never will. Only
+	 * a majority can show that it is the holder.
+	 */
 	MOST_YIELDS = 2,
-	/* Rivals stop waiting for a late node at about the same time: within this share of a command timeout. */
+	/* Rivals stop waiting for a late node at about the same time, within the command timeout divided by this number. */
 	MARGIN_SHARE = 50
 };
 
-/* The split votes of one call. */
+/* What one call remembers about its split votes. */
 typedef struct contest {
-	rl_ballot ballot;  /* of the last try */
-	rl_ballot earlier; /* of a try whose rivals have undone their grants by now, or all zeros */
-	rl_ballot recent;  /* of a split vote that is too recent for that */
-	rl_order order;    /* of the next try */
+	rl_ballot ballot;  /* the result of the last try */
+	rl_ballot earlier; /* an earlier result whose rivals have undone their grants by now, or all zeros */
+	rl_ballot recent;  /* a split vote that is still too recent to become `earlier` */
+	rl_order order;    /* the order in which the next try asks the nodes */
 	int splits;
-	int yields;          /* in a row */
-	rl_node_set avoided; /* failed in a split vote: the retries do not wait for them again */
-	rl_node_set late;    /* the same, but they may only be slow: they are asked before the call gives up */
-	rl_node_set asked;   /* since the wait has ended */
-	bool asks_all;       /* the next try */
+	int yields;          /* how many tries in a row have yielded */
+	rl_node_set avoided; /* nodes that failed in a split vote; the retries do not wait for them again */
+	rl_node_set late;    /* the same for nodes that may only be slow; they are asked before the call gives up */
+	rl_node_set asked;   /* nodes that have been asked since the wait ended */
+	bool asks_all;       /* the next try skips only the avoided nodes */
 } contest;
 
 static int64_t now(const rl_call *call)
@@ -36,8 +42,8 @@ static int64_t now(const rl_call *call)
 }
 
 /*
- * Whether grants that have outlasted a pause leave no majority among the nodes that answer. A rival would have undone
- * them. So they are a holder's, whose other nodes are down, or they stay until their lease ends.
+ * Whether lasting grants of others leave no majority among the nodes that answer. A rival would have undone its grants
+ * during the pause. So these either belong to a holder whose other nodes are down, or stay until their lease ends.
  */
 static bool is_blocked(const rl_call *call, const contest *contest)
 {
@@ -69,14 +75,18 @@ static int64_t jitter(const rl_call *call, int64_t least_us)
 }
 
 /*
- * The rivals of a split vote agree on who had the first node. That one retries as soon as their undos have arrived. The
- * others pause for two round trips or more, doubled with each split, so that many waiters thin out.
+ * Returns the pause after a split vote. All rivals agree on which of them got the first node. That leader retries as
+ * soon as the others' releases have arrived. The others pause for at least two round trips, doubled with each split, so
+ * that a crowd of waiters thins out.
  */
 static int64_t split_pause(const rl_call *call, contest *contest, int64_t most_us)
 {
 	const int doublings = contest->splits < MOST_DOUBLINGS ? contest->splits : MOST_DOUBLINGS;
 	const int64_t least_us = contest->ballot.leads ? round_trip(contest) / 2 : 2 * round_trip(contest) << doublings;
-	/* Beside a silent node it takes long to tell a rival from a holder. The leader must not spin meanwhile. */
+	/*
+	 * Add a margin if a node is silent, because it then takes long to tell a rival from a holder, and the leader must
+	 * not spin meanwhile.
+	 */
 	const bool slow = contest->ballot.late != 0 || (contest->ballot.silent && contest->splits >= MOST_DOUBLINGS);
 	const int64_t margin_us = slow ? call->client->timeout_us / MARGIN_SHARE : 0;
 
@@ -84,7 +94,7 @@ static int64_t split_pause(const rl_call *call, contest *contest, int64_t most_u
 	return margin_us + jitter(call, rl_clock_earlier(least_us, most_us / 2));
 }
 
-/* The moment of the next try within the wait. The last one is at its end. 0: there is none. */
+/* Returns when to try next within the wait, or 0 if no try is left. The last try is at the end of the wait. */
 static int64_t next_in_wait(rl_call *call, contest *contest, rl_status status)
 {
 	int64_t until = call->wait_until, next;
@@ -104,7 +114,7 @@ static int64_t next_in_wait(rl_call *call, contest *contest, rl_status status)
 	return rl_clock_earlier(until, next);
 }
 
-/* The rivals agree on the first node in the list that works. */
+/* Makes the next try begin with the first working node in the list, which all rivals choose alike. */
 static void choose_order(const rl_call *call, contest *contest)
 {
 	const rl_node_set failing = contest->avoided | contest->late | rl_batch_suspects(call, false);
@@ -116,7 +126,10 @@ static void choose_order(const rl_call *call, contest *contest)
 	}
 }
 
-/* Leaves the rival on the first node the time for its other nodes and its fence. 0: the call gives up. */
+/*
+ * Returns when to try again after yielding, or 0 to give up. The pause gives the rival on the first node time to get
+ * its other nodes and its fencing token.
+ */
 static int64_t next_after_yield(const rl_call *call, contest *contest)
 {
 	const int64_t spare_us = call->end - now(call) - 3 * round_trip(contest);
@@ -125,7 +138,10 @@ static int64_t next_after_yield(const rl_call *call, contest *contest)
 	return spare_us > 0 ? now(call) + jitter(call, rl_clock_earlier(2 * round_trip(contest), spare_us / 2)) : 0;
 }
 
-/* A split vote is no contention: the lock may be free. So the call uses the rest of its time. 0: it gives up. */
+/*
+ * Returns when to try again after the wait has ended in a split vote, or 0 to give up. A split vote does not prove that
+ * the lock is held, so the call uses the rest of its time.
+ */
 static int64_t next_after_wait(const rl_call *call, contest *contest)
 {
 	/* A try needs a round trip for its grants, and perhaps one for its fence. */
@@ -142,12 +158,15 @@ static int64_t next_after_wait(const rl_call *call, contest *contest)
 		return now(call) + split_pause(call, contest, spare_us / 2);
 	}
 	contest->order.first = 0;
-	/* A node that failed before this call may be back, and would make a majority. */
+	/* Try once more with the nodes that were skipped for an earlier failure. They may be back, and make a majority. */
 	contest->asks_all = (contest->ballot.skipped & ~contest->asked & ~contest->avoided) != 0;
 	return contest->asks_all ? now(call) : 0;
 }
 
-/* Before the try at that moment. A rival that waits for a silent node keeps its grants for longer than a pause. */
+/*
+ * Remembers a split vote, and makes it the `earlier` ballot if its rivals will have undone their grants by the next
+ * try. A rival that waits for a silent node keeps its grants for longer than a pause.
+ */
 static void remember(const rl_call *call, contest *contest, int64_t next)
 {
 	const int64_t timeout_us = call->client->timeout_us;
@@ -164,7 +183,10 @@ static void remember(const rl_call *call, contest *contest, int64_t next)
 	}
 }
 
-/* The record of a node, if a fiber's try has found too many of them silent at that moment or later. */
+/*
+ * Returns the record of a silent node if, since that moment, a fiber's try has timed out on so many nodes that the rest
+ * is no majority. Otherwise it returns NULL.
+ */
 static const rl_health *find_timeout(const rl_call *call, int64_t since)
 {
 	const rl_client *client = call->client;
@@ -194,8 +216,8 @@ static void note_timeout(const rl_call *call)
 }
 
 /*
- * A try on a quorum that hangs blocks the loop for a timeout. The fibers whose tries were due before it ended share its
- * failure, or they would block the loop one after the other.
+ * Makes a try, or shares the failure of another fiber's try that timed out after this one was due. A try on a hanging
+ * quorum blocks the loop for a whole timeout, and otherwise each fiber in turn would do so.
  */
 static rl_status try_or_share(rl_lock *lock, rl_call *call, const rl_slice *chosen, contest *contest, int64_t due_at)
 {
@@ -238,7 +260,9 @@ rl_status rl_quorum_acquire(rl_lock *lock, rl_call *call, const rl_slice *chosen
 			return status;
 		}
 		if (overtime && status == RL_QUORUM && now(call) >= call->end) {
-			/* The nodes answered before. Only this try had too little time. */
+			/*
+			 * Report the lock as held instead of an outage. The nodes answered before, and this try only lacked time.
+			 */
 			return RL_NO;
 		}
 		contest.ballot.split = status == RL_NO && contest.ballot.split;

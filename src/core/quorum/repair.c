@@ -5,22 +5,22 @@
 
 enum {
 	/*
-	 * Between two repairs that copy. One repair fills at most a minority of the nodes, so a forceRelease() that reaches
-	 * every node within this time ends the lock.
+	 * The pause between two repairs that copy a lock. One repair fills at most a minority of the nodes, so a
+	 * forceRelease() that reaches every node within this time ends the lock.
 	 */
 	SPACING_US = RL_US_PER_S,
-	/* After a repair that found a node occupied or in quarantine: at first, and at most. */
+	/* The shortest and the longest pause after a repair that found a node occupied or in quarantine. */
 	LEAST_PAUSE_US = 20 * RL_US_PER_MS,
 	MOST_PAUSE_US = 500 * RL_US_PER_MS,
-	/* Between two checks for signals. */
+	/* How often to check for signals. */
 	SLICE_US = 100 * RL_US_PER_MS
 };
 
 typedef enum step {
-	STEP_ASK, /* only where it is not clear which nodes lack the lock */
+	STEP_ASK, /* finds out which nodes lack the lock, if that is not clear */
 	STEP_RESERVE,
 	STEP_CONFIRM,
-	STEP_COMMIT, /* or cancel */
+	STEP_COMMIT, /* turns the reservations into copies, or cancels them */
 	STEP_EXTEND,
 	STEP_DONE
 } step;
@@ -39,10 +39,10 @@ struct rl_repair {
 	rl_repair_item *items;
 	int count;
 	step step;
-	rl_batch *batch;            /* of STEP_CONFIRM */
-	rl_request **confirmations; /* room for one for each item */
-	rl_request *requests;       /* of the other steps: room for one for each item and node */
-	rl_pipeline pipelines[];    /* one for each node; without requests it is not used */
+	rl_batch *batch;            /* the batch of STEP_CONFIRM */
+	rl_request **confirmations; /* the requests of that batch, at most one for each item */
+	rl_request *requests;       /* the requests of the other steps, at most one for each item and node */
+	rl_pipeline pipelines[];    /* one for each node; a pipeline without requests is not used */
 };
 
 static bool is_given_up(const rl_repair_item *item)
@@ -91,7 +91,7 @@ static void build_commit(const rl_call *call, const rl_request *request, rl_comm
 	if (grant->fence == 0) {
 		rl_command_add(command, rl_slice_text(""));
 	} else if (grant->attached) {
-		/* Its fence is unique, and stands in for the ID that it lacks. */
+		/* A lock that was attached has no grant ID, so its fencing token, which is unique, is used instead. */
 		rl_command_add_number(command, grant->fence);
 	} else {
 		rl_command_add(command, rl_slice_make(grant->id, sizeof(grant->id)));
@@ -115,7 +115,7 @@ static void build_question(const rl_call *call, const rl_request *request, rl_co
 	build_renewal(command, item->copies, item->lease_ms);
 }
 
-/* A renewal never shortens a lease, so the shortest one only asks what is left. */
+/* Asks how much of the lease is left, with a renewal for 1 ms. That works because a renewal never shortens a lease. */
 static void build_confirmation(const rl_call *call, const rl_request *request, rl_command *command)
 {
 	const rl_repair_item *item = request->subject;
@@ -124,7 +124,7 @@ static void build_confirmation(const rl_call *call, const rl_request *request, r
 	build_renewal(command, item->copies, 1);
 }
 
-/* The copy ends when the lease of the majority does. */
+/* Renews the copy, so that it expires when the lease on the majority does. */
 static void build_extension(const rl_call *call, const rl_request *request, rl_command *command)
 {
 	const rl_repair_item *item = request->subject;
@@ -134,7 +134,7 @@ static void build_extension(const rl_call *call, const rl_request *request, rl_c
 	build_renewal(command, item->copies, item->confirmation.value - passed_ms);
 }
 
-/* The value holds both numbers of the answer. */
+/* Reads a reply of quorum_copy.lua, and packs its verdict and its number into *value. */
 static rl_request_outcome read_copy(const rl_reply *reply, int64_t *value)
 {
 	int64_t verdict, number;
@@ -209,7 +209,10 @@ static void begin_pipeline(rl_repair *repair, int node)
 	}
 }
 
-/* Reservations on more than a minority would keep everybody out, if the lock were released before they arrive. */
+/*
+ * Chooses the nodes for the next step, and makes sure that only a minority gets reservations. Reservations on more
+ * nodes would keep everybody out if the lock were released before they arrived.
+ */
 static void choose_nodes(const rl_repair *repair, rl_repair_item *item)
 {
 	if (repair->step == STEP_ASK && (item->unheard != 0 || !is_minority(repair, item->nodes))) {
@@ -234,7 +237,10 @@ static void begin_step(rl_repair *repair)
 	}
 }
 
-/* A node that has refused the question begins the steps of a copy, and goes on with them while it says yes. */
+/*
+ * Applies one node's answer. A node that refuses the renewal of STEP_ASK needs a copy, and takes part in the later
+ * steps for as long as it answers YES.
+ */
 static void apply_answer(const rl_repair *repair, int node, const rl_request *request)
 {
 	rl_repair_item *item = request->subject;
@@ -246,7 +252,10 @@ static void apply_answer(const rl_repair *repair, int node, const rl_request *re
 	}
 	if (request->outcome == RL_REQUEST_YES) {
 		if (repair->step == STEP_RESERVE) {
-			/* Before the check in build_commit(): then an owner that releases either sees this, or gets no copy. */
+			/*
+			 * Record the node before build_commit() checks is_given_up(). An owner that releases the lock then either
+			 * sees this node, or the copy is cancelled.
+			 */
 			atomic_fetch_or(&item->copies->nodes, rl_node_bit(node));
 			item->reserved = true;
 		}
@@ -286,7 +295,7 @@ static void end_step(rl_repair *repair)
 
 		for (int i = 0; repair->step == STEP_RESERVE && i < pipeline->count; i++) {
 			if (pipeline->requests[i].outcome == RL_REQUEST_UNKNOWN) {
-				/* On the same connection, so that it arrives behind the reservation, however late that is. */
+				/* Cancel on the same connection, so that this arrives after the reservation, however late that is. */
 				write_cancel(repair, pipeline->connection, pipeline->requests[i].subject);
 			}
 		}
@@ -373,7 +382,7 @@ static void finish(rl_repair_item *items, int count, int64_t moment)
 		if (item->occupied || item->quarantine_ends != 0) {
 			copies->pause_us = rl_clock_earlier(2 * copies->pause_us + LEAST_PAUSE_US, MOST_PAUSE_US);
 		} else {
-			/* A node that has failed is not asked again before it refuses another renewal. */
+			/* Mark the refusals as handled. A node that failed is not repaired until it refuses another renewal. */
 			copies->pause_us = 0;
 			atomic_store(&copies->checked_at, moment);
 		}
@@ -409,7 +418,7 @@ bool rl_repair_step(rl_repair *repair)
 	while (repair->step != STEP_DONE) {
 		const bool done = is_step_done(repair);
 
-		/* Once the locks are given up, their reservations must not wait for a node that hangs. */
+		/* Also cancel if all locks were given up, so that their reservations do not wait for a hanging node. */
 		if (is_aborted(call) || rl_runtime_now(call->runtime) >= call->end
 			|| (repair->step < STEP_COMMIT && !is_wanted(repair))) {
 			rl_repair_cancel(repair);

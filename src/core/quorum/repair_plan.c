@@ -1,4 +1,4 @@
-/* Which locks need a repair, and the repair that follows an owner's renewal. */
+/* Decides which locks need a repair, and runs the repair that follows an owner's renewal. */
 #include "rl_repair.h"
 
 enum {
@@ -67,7 +67,7 @@ rl_copies *rl_repair_copies_of(rl_lock *lock, const rl_client *client)
 	return lock->keys.copies;
 }
 
-/* The idle connection to a node, after it has read what has arrived. NULL: there is none, or it has failed. */
+/* Reads what has arrived on the idle connection to a node, and returns it. Returns NULL if it is missing or broken. */
 static rl_connection *catch_up(const rl_client *client, int node)
 {
 	rl_connection *connection = rl_pool_idle(client->runtime->connections, client->nodes[node].endpoint);
@@ -97,7 +97,10 @@ uint32_t rl_repair_suspects(const rl_copies *copies, const rl_client *client, co
 	return nodes;
 }
 
-/* Otherwise a refusal that is a moment too late would be read only by the next renewal, which may be a minute away. */
+/*
+ * Waits briefly for the slower nodes. Otherwise a refusal that is just too late would only be read by the next renewal,
+ * which may be a minute away.
+ */
 static void await_replies(const rl_call *call)
 {
 	const int64_t until = rl_clock_earlier(rl_runtime_now(call->runtime) + AWAIT_US, call->end);
@@ -121,8 +124,9 @@ static void await_replies(const rl_call *call)
 }
 
 /*
- * A slow node's refusal is read by the next renewal, if the connection lasts that long. So this renewal waits for the
- * nodes whose connections have not lasted, unless they have answered it already or have failed lately.
+ * Returns the nodes whose answer this renewal has to wait for. Normally the next renewal reads a slow node's refusal,
+ * but only if the connection lasts that long. So these are the nodes whose previous connection has not lasted, unless
+ * they have already answered this renewal or have failed recently.
  */
 static rl_node_set find_unheard(const rl_call *call, const rl_copies *copies)
 {
@@ -142,7 +146,7 @@ static rl_node_set find_unheard(const rl_call *call, const rl_copies *copies)
 	return nodes != 0 ? nodes & ~rl_batch_suspects(call, false) : 0;
 }
 
-/* Fills the items, and returns how many there are. */
+/* Claims the locks that may need a repair, fills an item for each of them, and returns the number of items. */
 static int claim_suspects(const rl_call *call, rl_lock *const *locks, int count, int64_t lease_ms,
 	rl_repair_item *items)
 {

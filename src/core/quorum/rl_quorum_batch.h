@@ -1,11 +1,14 @@
-/* The grants of a set on a quorum: one round for all its locks, and one more for the fences on which nodes differ. */
+/*
+ * Acquires the locks of a set on a quorum. That takes one round for all locks, and one more for those on whose fencing
+ * token the nodes differ.
+ */
 #ifndef RL_QUORUM_BATCH_H
 #define RL_QUORUM_BATCH_H
 
 #include "../lock/rl_member.h"
 
 /*
- * Sends the requests, which are those of members with a new token, and then probes. Reorders the array.
+ * Sends `count` requests of members with a new owner token, followed by `probes` probes. It reorders the array.
  *
  * RL_REQUEST_YES: a majority holds the lock and stores the request's value as its fence. RL_REQUEST_NO may be a split
  * vote. A node that has granted, or still may, was sent a release unless the outcome is YES or UNKNOWN.

@@ -10,7 +10,7 @@ void rl_discovery_begin(rl_discovery *discovery, const rl_client *client, const 
 		rl_sentinels_ask(&discovery->sentinels, client, moment, end);
 		return;
 	}
-	/* More copies of a large table would only slow the cluster down further. */
+	/* Ask no node if the slot table is large, because more copies of it would only slow the cluster down further. */
 	for (int i = 0; i < RL_DISCOVERY_NODES && masters->table_pause_us == 0; i++) {
 		rl_endpoint *node = rl_masters_alternative(masters, silent, i == 0, moment);
 
@@ -77,7 +77,7 @@ void rl_discovery_end(rl_discovery *discovery)
 		rl_sentinels_end(&discovery->sentinels, false);
 	}
 	for (int i = 0; i < RL_DISCOVERY_NODES; i++) {
-		/* Closing a connection could lose the unawaited releases that were on it before our question. */
+		/* Park a connection that owes earlier replies, because closing it could lose releases that nobody waits for. */
 		if (discovery->nodes[i] != NULL && rl_connection_outstanding(discovery->nodes[i]) > discovery->asked[i]) {
 			rl_pool_park(pool, discovery->nodes[i]);
 		} else if (discovery->nodes[i] != NULL) {

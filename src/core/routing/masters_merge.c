@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
-/* False: no memory. */
+/*
+ * Copies a cluster's nodes and slots. Unless `from` is newer, it only fills gaps. Returns false if there is no memory.
+ */
 static bool merge_cluster(rl_masters *into, const rl_masters *from, bool newer)
 {
 	/* Translates the values of from->owners to those of into->owners. */
@@ -37,7 +39,7 @@ static bool merge_cluster(rl_masters *into, const rl_masters *from, bool newer)
 	return true;
 }
 
-/* False: no memory. */
+/* Copies the master that the sentinels have named. Returns false if there is no memory. */
 static bool merge_master(rl_masters *into, const rl_endpoint *master)
 {
 	rl_endpoint *copy = rl_masters_server(into, rl_slice_text(master->host), master->port);

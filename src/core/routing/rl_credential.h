@@ -6,17 +6,17 @@
 
 #include <stdint.h>
 
-/* All zeros: none. */
+/* A zeroed structure means that there is no credential. */
 typedef struct rl_credential {
 	rl_buffer user; /* empty: the user of the DSN */
 	rl_buffer password;
 	int64_t obtained_at;
 } rl_credential;
 
-/* Replaces `to`, unless it is newer or `from` is empty. False: no memory, and `to` is unchanged. */
+/* Replaces `to`, unless it is newer or `from` is empty. Without memory, it returns false and leaves `to` unchanged. */
 bool rl_credential_copy(rl_credential *to, const rl_credential *from);
 
-/* Wipes the password. */
+/* Wipes the password, and frees both buffers. */
 void rl_credential_free(rl_credential *credential);
 
 #endif

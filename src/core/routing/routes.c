@@ -7,15 +7,18 @@ enum {
 	/* After a failure, other servers are asked first for this long. */
 	AVOID_US = 700 * RL_US_PER_MS,
 	/*
-	 * A silent server is left alone for this share of the timeout even if the others name it, because they need a while
-	 * to notice. A call without a wait still has time to try it once more.
+	 * A silent server is left alone for this percentage of the timeout, even if other nodes redirect to it, because
+	 * they need a while to notice its failure. A call without a wait then still has time to try it once more.
 	 */
 	SPARE_PERCENT = 70,
 	/* How long a timeout is remembered. */
 	DISTRUST_US = 10 * RL_US_PER_S
 };
 
-/* A name or a load balancer in the DSN follows the cluster, but a connection that was made through it does not. */
+/*
+ * Reconnects to a host name or load balancer from the DSN. Such an address follows changes in the cluster, but an
+ * existing connection that was made through it does not.
+ */
 static void reconnect_if_alias(const rl_server *server, int64_t moment)
 {
 	if (server->in_dsn && (!server->listed || rl_endpoint_is_named(server->endpoint))) {
@@ -24,8 +27,8 @@ static void reconnect_if_alias(const rl_server *server, int64_t moment)
 }
 
 /*
- * While servers fail, those of the DSN and those of the cluster's table take turns, so that no number of dead addresses
- * in one group hides the other group.
+ * Rates a server for fall_back(); higher is better. While servers fail, those of the DSN and those of the cluster's
+ * table take turns, so that dead addresses in one group never hide the other group.
  */
 static int rank(const rl_masters *masters, const rl_server *server, int64_t moment)
 {
@@ -41,7 +44,7 @@ static rl_endpoint *fall_back(const rl_masters *masters, int64_t moment)
 		const rl_server *other = &masters->servers[(moment + i) % masters->server_count];
 		const int lead = best == NULL ? 1 : rank(masters, other, moment) - rank(masters, best, moment);
 
-		/* The address of a node that has left may belong to another cluster by now. */
+		/* Skip nodes that have left the cluster, because their addresses may belong to another cluster by now. */
 		if ((other->listed || other->in_dsn) && (lead > 0 || (lead == 0 && other->failed_at < best->failed_at))) {
 			best = other;
 		}
@@ -82,7 +85,7 @@ rl_endpoint *rl_masters_alternative(rl_masters *masters, const rl_endpoint *sile
 	return best->endpoint;
 }
 
-/* The redirection has "?" as its host. A wrong guess is harmless: that node redirects too. */
+/* Guesses the target of a redirection whose host is "?". A wrong guess is harmless, because that node redirects too. */
 static rl_endpoint *guess_target(rl_masters *masters, const rl_redirection *redirection, const rl_server *source,
 	int64_t moment)
 {
@@ -100,7 +103,7 @@ static rl_endpoint *guess_target(rl_masters *masters, const rl_redirection *redi
 		best->turn = ++masters->turn;
 		return best->endpoint;
 	}
-	/* The slot table has the IP addresses. */
+	/* Ask for the slot table at once, because it has the IP addresses. */
 	masters->ask_at = 0;
 	return rl_masters_route(masters, redirection->slot, moment);
 }
@@ -126,7 +129,7 @@ rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redi
 		return NULL;
 	}
 	if (place == known) {
-		/* A new node has to show at once that it is in our cluster. */
+		/* Ask for the slot table at once, to check that the new node belongs to our cluster. */
 		masters->ask_at = 0;
 	}
 	source = rl_masters_entry(masters, answered);
@@ -134,7 +137,7 @@ rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redi
 	if (!redirection->asks) {
 		masters->owners[redirection->slot] = (uint16_t) (place + 1);
 	} else if (source != NULL) {
-		/* Only the owner of a slot says ASK. */
+		/* The source still owns the slot, because only the owner replies with ASK. */
 		masters->owners[redirection->slot] = (uint16_t) (source - masters->servers + 1);
 	}
 	rl_masters_revise(masters);
@@ -142,7 +145,7 @@ rl_endpoint *rl_masters_redirect(rl_masters *masters, const rl_redirection *redi
 		source->redirected_slot = redirection->slot + 1;
 	}
 	if (target->redirected_slot == redirection->slot + 1) {
-		/* A loop: our connection may lead to the node that had this address before. */
+		/* The redirections form a loop. Reconnect, because our connection may lead to this address's previous node. */
 		rl_endpoint_reconnect(target->endpoint, moment);
 		target->redirected_slot = 0;
 	}
@@ -163,7 +166,10 @@ bool rl_masters_was_silent(const rl_masters *masters, const rl_endpoint *server,
 static void note_silence(rl_masters *masters, rl_server *server, int64_t silent_us, int64_t moment)
 {
 	if (moment >= server->distrusted_until && rl_endpoint_is_named(server->endpoint)) {
-		/* The names may lead to new machines. Then each old connection would cost a timeout of its own. */
+		/*
+		 * Reconnect to all servers. Their names may now lead to new machines, and then each old connection would cost
+		 * its own timeout.
+		 */
 		for (int i = 0; i < masters->server_count; i++) {
 			rl_endpoint_reconnect(masters->servers[i].endpoint, moment);
 		}
@@ -187,7 +193,7 @@ void rl_masters_failed(rl_masters *masters, const rl_endpoint *server, int64_t s
 	for (int i = 0; i < masters->server_count; i++) {
 		reconnect_if_alias(&masters->servers[i], moment);
 	}
-	/* Sentinels that keep naming a failed master may themselves have been replaced. */
+	/* Reconnect to sentinels that keep naming a failed master, because they may have been replaced themselves. */
 	for (int i = 0; masters->dsn->sentinel != NULL && entry->failed_at != 0 && i < masters->dsn->seed_count; i++) {
 		rl_endpoint_reconnect(masters->dsn->seeds[i], moment);
 	}
