@@ -5,11 +5,14 @@ namespace RedisLock\Pdo;
 
 use RedisLock\Pdo\Writes\Scope;
 
-/** For the writes that a job with fenceWrites may make even after it was overtaken, such as an audit entry. */
+/**
+ * Lets a job with fenced writes make a write even after another job has taken over its lock, such as an audit entry.
+ */
 final class Unfenced
 {
 	/**
-	 * A transaction that also holds fenced writes is still refused as a whole.
+	 * Runs $work without checking the fencing token, and returns its result. A transaction that also contains fenced
+	 * writes is still rejected as a whole.
 	 *
 	 * @template T
 	 * @param callable(): T $work

@@ -48,7 +48,7 @@ final class OnExit
 		return $result;
 	}
 
-	/** Shared hosts disable the function. */
+	/** Returns false if getmypid() is disabled, as it is on some shared hosts. */
 	private static function pid(): int|false
 	{
 		return function_exists('getmypid') ? getmypid() : false;

@@ -6,8 +6,8 @@ namespace RedisLock\Pdo\Writes;
 use Closure;
 
 /**
- * Laravel's job timeout and Messenger's keepalive use the database from a signal handler. They must not find it
- * inside a transaction of ours.
+ * Keeps signal handlers out of our own transactions. Laravel's job timeout and Messenger's keepalive use the database
+ * from a signal handler, and must not find such a transaction open.
  *
  * @internal
  */
@@ -36,7 +36,10 @@ final class Signals
 		}
 	}
 
-	/** Whether a signal handler is running: PHP blocks all signals meanwhile. To block SIGKILL changes nothing. */
+	/**
+	 * Whether a signal handler is running, which shows because PHP blocks all signals meanwhile. Blocking SIGKILL has
+	 * no effect, and only serves to read the signal mask.
+	 */
 	public static function isHandling(): bool
 	{
 		return function_exists('pcntl_sigprocmask')

@@ -16,7 +16,7 @@ enum StatementKind
 
 	case Commit;
 
-	/** Also to a savepoint. */
+	/** Rolls back the whole transaction, or to a savepoint. */
 	case Rollback;
 
 	/** DDL, CALL and all that is unknown: it may write, commit, or refuse to run in a transaction. */
