@@ -28,7 +28,10 @@ final class HolderDetails
 		return implode("}:redislock:$kind", explode('}:redislock:fence', $keys->beside($name, 'fence'), 2));
 	}
 
-	/** Null unless the value of that key belongs to this token and stamp: see src/lua/lib/details.lua. */
+	/**
+	 * Parses the value of that key. Returns null unless it belongs to this token and stamp, as in
+	 * src/lua/lib/details.lua.
+	 */
 	public static function parse(
 		#[\SensitiveParameter] mixed $stored,
 		#[\SensitiveParameter] string $token,
@@ -42,7 +45,7 @@ final class HolderDetails
 		return new self($parts[3], (int) $parts[2], (int) $parts[1] / 1e6, $parts[4]);
 	}
 
-	/** For a column of a table. */
+	/** Returns the details in one line, for a column of a table. */
 	public function summary(): string
 	{
 		$host = Text::printable($this->host);

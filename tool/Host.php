@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool;
 
-/** What disable_functions and open_basedir take away from the tool. */
+/** Finds out what disable_functions and open_basedir prevent the tool from doing. */
 final class Host
 {
 	/** @throws Stop unless PHP has all these functions */

@@ -5,10 +5,10 @@ namespace RedisLock\Tool;
 
 use RedisLock\Client;
 
-/** Composer can update the tool before the extension, whose version 1.0.0 lacks RedisLock\Internal. */
+/** Lets the tool work with extension 1.0.0, which lacks RedisLock\Internal. Composer can update the tool first. */
 final class OldExtension
 {
-	/** The only spelling that 1.0.0 accepts. */
+	/** Matches the value of a DSN's timeout option, in the only spelling that 1.0.0 accepts. */
 	private const TIMEOUT = '/(?<=[?&]timeout=)[^&,]*/';
 
 	public static function timeout(#[\SensitiveParameter] string $dsns, float $most): float

@@ -6,7 +6,7 @@ namespace RedisLock\Tool;
 /** A process that kills the job if `run` is killed. It has a session of its own, so a kill of our group misses it. */
 final class Watchdog
 {
-	/** @var resource the kernel closes it when we end, however we do */
+	/** @var resource the socket to the other process. The kernel closes it when we end, even if we are killed */
 	private $socket;
 
 	private readonly int $pid;
@@ -44,16 +44,16 @@ final class Watchdog
 		return [$pid, $socket];
 	}
 
-	/** Ends a forked process without PHP's shutdown, which is its parent's business. */
+	/** Ends a forked process without running PHP's shutdown, which only the parent should do. */
 	public static function vanish(): void
 	{
 		posix_kill(posix_getpid(), SIGKILL);
 	}
 
-	/** Whoever reads our output waits until all have closed it. */
+	/** Closes the standard streams, because a reader of our output waits until every process has closed it. */
 	public static function closeStandardStreams(): void
 	{
-		// Kept open, so that no connection gets these descriptors.
+		// Keep /dev/null open in their place, so that no connection gets these descriptors.
 		static $nothing = [];
 		foreach ([STDIN, STDOUT, STDERR] as $stream) {
 			if (is_resource($stream)) {
@@ -63,7 +63,10 @@ final class Watchdog
 		}
 	}
 
-	/** In the command's process: then it cannot run unwatched, whenever its parent is killed. */
+	/**
+	 * Tells the watchdog the command's id. The command's own process calls this, so that it never runs unwatched,
+	 * whenever its parent is killed.
+	 */
 	public function register(): void
 	{
 		@fwrite($this->socket, posix_getpid() . "\n");
@@ -80,7 +83,7 @@ final class Watchdog
 	{
 		@fwrite($this->socket, "done\n");
 		fclose($this->socket);
-		// Also ends one that was stopped. A background supervisor is not its parent, and need not wait.
+		// Kill the watchdog in case it was stopped. A background supervisor is not its parent, and skips this.
 		if (pcntl_waitpid($this->pid, $status, WNOHANG) === 0) {
 			posix_kill($this->pid, SIGKILL);
 			pcntl_waitpid($this->pid, $status);

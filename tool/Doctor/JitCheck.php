@@ -14,7 +14,7 @@ final class JitCheck implements Check
 	/** @return iterable<Finding> */
 	public function findings(Patient $patient): iterable
 	{
-		// opcache.restrict_api makes it warn.
+		// The @ hides the warning that opcache.restrict_api causes.
 		$opcache = function_exists('opcache_get_status') ? @opcache_get_status(false) : false;
 		if (($opcache['jit']['on'] ?? false) && ini_get('redislock.interrupt')) {
 			yield Finding::hint(
