@@ -21,7 +21,9 @@ final class NativeHandler extends SessionHandler
 	/** No session of an application has this data. */
 	private const MARKER = 'redislock:empty|b:1;';
 
-	/** "user" if a handler written in PHP was set before, as by prepend.php. */
+	/**
+	 * The value of session.save_handler. It is "user" if a handler written in PHP was set earlier, as by prepend.php.
+	 */
 	private readonly string $module;
 
 	/** @var array{string, string} the arguments of open() */
@@ -53,13 +55,13 @@ final class NativeHandler extends SessionHandler
 	public function find(#[SensitiveParameter] string $id): string|false|null
 	{
 		if ($this->folder !== null) {
-			// Before the read, which would create the file.
+			// Look for the file before reading, because the read would create it.
 			$levels = str_split(substr($id, 0, $this->depth));
 			return file_exists(implode('/', [$this->folder, ...$levels, "sess_$id"])) ? parent::read($id) : null;
 		}
 		$data = parent::read($id);
 		if ($data === self::MARKER) {
-			// A visitor can compute the id of a marker, but nobody has issued it.
+			// A marker is not a session. A visitor can compute its ID, but nobody has issued that ID.
 			return null;
 		}
 		return $data !== '' ? $data : match ($this->readMarker($id)) {
@@ -71,7 +73,7 @@ final class NativeHandler extends SessionHandler
 
 	public function write(#[SensitiveParameter] string $id, #[SensitiveParameter] string $data): bool
 	{
-		// First, so that no reader finds the session empty and without its marker.
+		// Write the marker first, so that no reader finds the session empty and without its marker.
 		if ($data === '' && $this->folder === null && self::isOn('session.use_strict_mode')) {
 			parent::write(self::markerId($id), self::MARKER);
 		}
@@ -102,7 +104,7 @@ final class NativeHandler extends SessionHandler
 
 	private function readMarker(#[SensitiveParameter] string $id): string|false
 	{
-		// Such a store keeps track of one lock only.
+		// Reopen a store that takes its own locks, because it only keeps track of one lock.
 		if ($this->mayLock() && !(parent::close() && parent::open(...$this->opened))) {
 			return false;
 		}
@@ -111,7 +113,7 @@ final class NativeHandler extends SessionHandler
 
 	private static function isVisible(string $folder): bool
 	{
-		// The warning of open_basedir would reach the application's error handler even with an @.
+		// Replace the error handler, because the warning of open_basedir would reach the application's even with an @.
 		set_error_handler(static fn (): bool => true);
 		$isVisible = is_dir($folder);
 		restore_error_handler();

@@ -26,7 +26,7 @@ final class SessionLock
 
 	private const RETRY_PAUSE_US = 50_000;
 
-	/** Null also while a request goes on unlocked. */
+	/** The session's lock. It is null while no session is open, and while a request continues without its lock. */
 	private ?Mutex $lock = null;
 
 	/** Redis has failed since the last acquire(), and failOpen lets the request go on. */
@@ -83,17 +83,18 @@ final class SessionLock
 		$this->release();
 		$this->isBypassed = false;
 		$name = self::name($id);
-		// At the end of a request, the polyfill's automatic release would come before the save.
+		// Turn off the polyfill's automatic release, which would come before the session is saved at the end of a
+		// request.
 		$lock = $this->client->lock($name, $this->ttl, extension_loaded('redislock'), $this->renewFor);
 		try {
-			// A try without a wait needs no permit, and reports an outage at once instead of retrying.
+			// Try without waiting first. That needs no permit, and reports an outage at once instead of retrying.
 			$triesFirst = $this->maxWaiters !== null || $this->failOpen;
 			if (!$triesFirst || $lock->acquire() === null) {
 				$this->waitFor($lock, $name);
 			}
 			$this->lock = $lock;
 		} catch (FailureException $failure) {
-			// Redis may have granted it.
+			// Release the lock, because Redis may have granted it.
 			self::releaseOnPolyfill($lock);
 			$this->tolerate($failure);
 		}
@@ -102,7 +103,7 @@ final class SessionLock
 	/** @throws FailureException */
 	public function allowsWrite(): bool
 	{
-		// A write needs time, so a lease that is about to end does not count.
+		// Even without $verify, renew a lease that is about to end, because the write needs time.
 		if ($this->lock === null || (!$this->verify && $this->lock->remaining() > $this->ttl / 5)) {
 			return true;
 		}
@@ -122,7 +123,8 @@ final class SessionLock
 	}
 
 	/**
-	 * Before a logout: a request that has taken the lock over would write the session back after it.
+	 * Acquires the lock again before a logout, if it was lost. Otherwise the request that has taken the lock over would
+	 * write the session back after the logout.
 	 *
 	 * @return bool whether the lock was lost. It is held again then, unless the wait ran out or Redis failed
 	 */
@@ -142,7 +144,8 @@ final class SessionLock
 
 	public function release(): void
 	{
-		// The extension releases with the object, without waiting for the reply, and never throws.
+		// With the extension, dropping the object releases the lock. That does not wait for the reply, and never
+		// throws.
 		[$lock, $this->lock] = [$this->lock, null];
 		self::releaseOnPolyfill($lock);
 	}
@@ -177,13 +180,18 @@ final class SessionLock
 		}
 	}
 
-	/** A session id is a secret. The name of a lock is not: it appears in messages and in `redislock ls`. */
+	/**
+	 * Returns the name of a session's lock. It hashes the secret ID, because lock names appear in messages and in
+	 * `redislock ls`.
+	 */
 	public static function name(#[SensitiveParameter] string $id): string
 	{
 		return 'session:' . hash('sha256', $id);
 	}
 
-	/** A stall that the lease survives must not cost the write. */
+	/**
+	 * Renews the lock, and retries while its lease lasts, so that a short stall of Redis does not prevent the write.
+	 */
 	private function renew(Mutex $lock): bool
 	{
 		for ($end = hrtime(true) + $this->wait * 1e9;; usleep(self::RETRY_PAUSE_US)) {
@@ -210,7 +218,8 @@ final class SessionLock
 
 	private function takePermit(string $name, int $limit): Mutex
 	{
-		// All users of a semaphore must agree on its limit, also while a deployment changes it.
+		// The limit is part of the name, because all users of a semaphore must agree on it, even while a deployment
+		// changes it.
 		$permit = $limit === 0 ? null : $this->client->semaphore(
 			"$name:waiters:$limit",
 			$limit,
@@ -248,7 +257,7 @@ final class SessionLock
 				$lock?->release();
 			}
 		} catch (RedisLockException) {
-			// The lease ends the lock.
+			// The lock will expire by itself.
 		}
 	}
 

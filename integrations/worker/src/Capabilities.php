@@ -17,19 +17,19 @@ use ReflectionMethod;
  */
 final class Capabilities
 {
-	/** False without both the extension and the polyfill. Code that takes no lock must work then. */
+	/** Whether the extension or the polyfill is installed. Code that takes no lock must work without either. */
 	public static function hasLocks(): bool
 	{
 		return class_exists(RedisLock::class);
 	}
 
-	/** Whether a lease can renew itself. The polyfill would make it as long as all the renewals together. */
+	/** Whether leases are renewed in the background. The polyfill instead makes one lease last for all of renewFor. */
 	public static function renews(bool $withLogin = false): bool
 	{
 		return extension_loaded('redislock') && !($withLogin && phpversion('redislock') === '1.0.0');
 	}
 
-	/** Whether Client has the argument fenceRetention, as since 1.2. */
+	/** Whether Client takes the fenceRetention argument, which was added in 1.2. */
 	public static function takesFenceRetention(): bool
 	{
 		return (new ReflectionMethod(Client::class, '__construct'))->getNumberOfParameters() >= 8;

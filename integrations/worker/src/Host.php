@@ -11,7 +11,7 @@ namespace RedisLock\Worker;
  */
 final class Host
 {
-	/** 0: PHP does not tell. Hosts that disable both functions also disable pcntl_fork(). */
+	/** Returns the process ID, or 0 if both functions are disabled. Such hosts also disable pcntl_fork(). */
 	public static function processId(): int
 	{
 		return function_exists('getmypid') ? (int) getmypid() : (function_exists('posix_getpid') ? posix_getpid() : 0);

@@ -7,8 +7,8 @@ namespace RedisLock\Worker;
 use Closure;
 
 /**
- * Makes one step of taking or releasing a lock and recording that. If the loss of another lock stopped a job in
- * between, this one would stay taken until it expires.
+ * Runs a step that must not be interrupted, such as acquiring or releasing a lock and recording that. If the loss of
+ * another lock stopped the job halfway, this lock would stay held until it expires.
  *
  * @internal
  */
