@@ -30,7 +30,7 @@ jobs:
           fetch-depth: 0    # the compatibility tests build earlier releases
       - name: Trust the checkout
         run: git config --system --add safe.directory '*'    # --global would not reach a test with its own HOME
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
