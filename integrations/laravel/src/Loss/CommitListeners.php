@@ -10,8 +10,8 @@ use Illuminate\Database\Events\TransactionCommitting;
 use RedisLock\Laravel\Writes\FencedPdo;
 
 /**
- * Listeners for TransactionCommitting take the commit for certain: a wallet adds to its cached balance there. So all
- * that can refuse a commit comes before them.
+ * Runs every check that can reject a commit before the application's listeners for TransactionCommitting. Those
+ * listeners assume that the commit will succeed. A wallet, for example, adds to its cached balance there.
  *
  * @internal
  */
@@ -20,18 +20,18 @@ final class CommitListeners
 	/** @param Closure(Connection): void $checkpoint throws if the transaction must not commit */
 	public static function precede(Dispatcher $events, Closure $checkpoint): void
 	{
-		// Laravel's contract lacks this method. Its fake forwards it.
+		// The Dispatcher contract lacks this method, but Laravel's event fake forwards it.
 		$all = static fn (): array => is_callable([$events, 'getRawListeners'])
 			? $events->getRawListeners()[TransactionCommitting::class] ?? []
 			: [];
 		$first = static function (TransactionCommitting $event) use ($all, $checkpoint): void {
 			$checkpoint($event->connection);
-			// Without other listeners, the check travels with the COMMIT.
+			// Without other listeners, there is no need to check early, so the check is sent with the COMMIT.
 			if (count($all()) > 1) {
 				self::settle($event->connection);
 			}
 		};
-		// Laravel has no priorities.
+		// Laravel has no listener priorities, so register the earlier listeners again after ours.
 		$earlier = $all();
 		if ($earlier !== []) {
 			$events->forget(TransactionCommitting::class);

@@ -22,9 +22,9 @@ final class DatabaseConnections
 	/** @return array<string, Connection> */
 	public static function open(): array
 	{
-		// The facade remembers the manager, which the container would resolve for each call.
+		// Use the facade, which caches the manager. The container would resolve it for each call.
 		$manager = app()->resolved('db') ? DB::getFacadeRoot() : null;
-		// Not a mock: an application's test has not told it to expect this call.
+		// Leave a mock alone, because the application's test has not told it to expect this call.
 		$real = $manager instanceof DatabaseManager && !method_exists($manager, 'shouldReceive');
 		return $real ? $manager->getConnections() : [];
 	}
@@ -46,7 +46,10 @@ final class DatabaseConnections
 		}
 	}
 
-	/** A stopped job has not undone its changes to these sessions, such as foreign keys that it switched off. */
+	/**
+	 * Marks the open connections for refresh(). A stopped job has not undone its changes to their sessions, such as
+	 * foreign keys that it switched off.
+	 */
 	public static function markStale(): void
 	{
 		self::$stale ??= new WeakMap();
@@ -55,7 +58,10 @@ final class DatabaseConnections
 		}
 	}
 
-	/** Between two jobs of a worker, so that failed() and the caller of a synchronous job keep their session. */
+	/**
+	 * Disconnects the marked connections. This happens between two jobs of a worker, so that failed() and the caller of
+	 * a synchronous job keep their session.
+	 */
 	public static function refresh(): void
 	{
 		[$stale, self::$stale] = [self::$stale, null];
@@ -66,7 +72,10 @@ final class DatabaseConnections
 		}
 	}
 
-	/** An in-memory database ends with its connection, and Laravel forgets the settings of DB::connectUsing(). */
+	/**
+	 * Whether the connection survives a disconnect. An in-memory database would be lost, and Laravel forgets the
+	 * settings of DB::connectUsing().
+	 */
 	private static function canReconnect(Connection $connection): bool
 	{
 		$inMemory = $connection->getDriverName() === 'sqlite'
@@ -74,11 +83,15 @@ final class DatabaseConnections
 		return !$inMemory && config("database.connections.{$connection->getName()}") !== null;
 	}
 
-	/** Keeps the Connection objects, because the queue holds on to one. They reconnect on their next query. */
+	/**
+	 * Closes all database sessions. It keeps the Connection objects, because the queue holds on to one of them, and
+	 * they reconnect on their next query.
+	 */
 	public static function disconnect(): void
 	{
 		foreach (self::open() as $connection) {
-			// Laravel's count of transactions may be wrong, and a stack trace may keep the PDO and its row locks alive.
+			// Roll back through PDO. Laravel's count of transactions may be wrong, and a stack trace may keep the PDO
+			// object and its row locks alive.
 			$pdo = $connection->getRawPdo();
 			rescue(static fn () => $pdo instanceof PDO && $pdo->inTransaction() && $pdo->rollBack(), report: false);
 			$connection->setPdo(null)->setReadPdo(null);

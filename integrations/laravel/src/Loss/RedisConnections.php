@@ -18,8 +18,9 @@ use WeakMap;
 final class RedisConnections
 {
 	/**
-	 * Laravel has a hook only after a command, so stopping there drops the reply. That is harmless for these reads and
-	 * plain writes. It is not for a command that hands something over, such as LPOP, SET NX or a script.
+	 * Matches the commands after which a job may be stopped. Laravel only has a hook after a command, so stopping there
+	 * drops the reply. That is harmless for these reads and plain writes, but not for a command that hands something
+	 * over, such as LPOP, SET NX or a script.
 	 */
 	private const REPLY_MAY_BE_DROPPED = '/^(
 		(m|h|hm)?(get|set) | p?setex | h?(incr|decr)(by|byfloat)? | h?(del|exists|keys) | unlink | p?(expire|ttl)
@@ -65,7 +66,7 @@ final class RedisConnections
 			$inTransaction = isset(self::$transactions[$connection]);
 			$client = $connection->client();
 			if ($connection instanceof PhpRedisConnection) {
-				// A call into phpredis is never interrupted, so its socket is sound.
+				// There is no need to disconnect, because a call into phpredis is never interrupted.
 				rescue(static fn () => self::isQueueing($connection) && $client->discard());
 				rescue(static fn () => $inTransaction && $client->unwatch());
 			} elseif ($interrupted || $inTransaction) {
@@ -86,7 +87,7 @@ final class RedisConnections
 	private static function manager(): ?RedisManager
 	{
 		$manager = app()->resolved('redis') ? app(Factory::class) : null;
-		// Not a mock: an application's test has not told it to expect our calls.
+		// Leave a mock alone, because the application's test has not told it to expect our calls.
 		return $manager instanceof RedisManager && !method_exists($manager, 'shouldReceive') ? $manager : null;
 	}
 }

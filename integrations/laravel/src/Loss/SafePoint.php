@@ -10,8 +10,9 @@ use Illuminate\Queue\Queue;
 use Illuminate\Redis\Connections\PhpRedisConnection;
 
 /**
- * Decides whether a checkpoint may throw: only if all of Laravel's code between it and the job's lock is known to bear
- * an exception. Anything else finishes first, such as a batch, a hit of a rate limiter or the release of a lock.
+ * Decides whether a checkpoint may throw. It may only do so if all of Laravel's code between the checkpoint and the
+ * job's lock is known to be safe against exceptions. Any other code finishes first, such as a batch, a hit of a rate
+ * limiter or the release of a lock.
  *
  * @internal
  * @phpstan-type Frame array{function: string, class?: class-string, object?: object, args?: array<mixed>}
@@ -20,14 +21,16 @@ final class SafePoint
 {
 	/** Patterns: a class or namespace under Illuminate => its methods that an exception leaves consistent. */
 	private const STOPPABLE = [
-		// They only pass control on, or read.
+		// These only pass control on, or read.
 		'Auth/Access|Concurrency|Container|Events|Log/Context|Pagination|Pipeline|Process|Support' => '.*',
 		'Validation|View|Console/(Application|Command|View)' => '.*',
 		'Foundation/(Application|Console/(Kernel|ClosureCommand|QueuedCommand))' => '.*',
-		// After an exception these two can leave the connection in their mode, even across a reconnect.
+		// These two methods are excluded, because an exception can leave the connection in their mode, even across a
+		// reconnect.
 		'Database/\w*Connection' => '(?!(pretend|withoutTablePrefix)$).*',
 		'Database/(DatabaseManager|Query|Seeder|Console/(Seeds|PruneCommand))' => '.*',
-		// These have several writes. A retry would find the first one done, and leave out the others.
+		// These methods are excluded, because they make several writes. A retry would find the first done and skip the
+		// rest.
 		'Database/Eloquent' => '(?!(touchOwners|touchIfTouching|sync|toggle)$).*',
 		'Database/Schema' => 'drop|dropIfExists|rename|build|withoutForeignKeyConstraints',
 		'Cache/(CacheManager|Repository|TaggedCache|FailoverStore|MemoizedStore)' => '.*',
@@ -40,7 +43,7 @@ final class SafePoint
 		'Bus/Dispatcher|Foundation/Bus|Queue/(QueueManager|CallQueuedClosure)' => '.*',
 		'Bus/UniqueLock' => 'acquire',
 		'Queue/\w*Queue' => '(push|later)(On)?|create\w*Payload\w*|withCreatePayloadHooks|attemptOnAllConnections',
-		// The way into a job, and into a synchronous job that it runs.
+		// These lead into a job, and into a synchronous job that it runs.
 		'Queue/(SyncQueue|Jobs|CallQueuedHandler)' => 'executeJob|fire|call|dispatchThroughMiddleware',
 		'Queue/Middleware' => 'handle|handleJob',
 	];
@@ -48,7 +51,10 @@ final class SafePoint
 	/** The destructors of these classes do ordinary work, not cleanup. */
 	private const DISPATCHERS = [PendingDispatch::class, PendingBroadcast::class];
 
-	/** Eloquent fires these once the row is written. A retry that finds nothing left to write would not fire them. */
+	/**
+	 * The model events in which a job must not be stopped. Eloquent fires them after the row is written, so a retry
+	 * that finds nothing left to write would not fire them again.
+	 */
 	private const AFTER_WRITE = ['created', 'updated', 'saved', 'deleted', 'trashed', 'restored', 'forceDeleted'];
 
 	/** @param list<Frame> $frames */
@@ -74,7 +80,8 @@ final class SafePoint
 			if (!in_array($frame['function'], $notBegun, true) && !self::bearsException($frame)) {
 				return null;
 			}
-			// A notification's channel can be any class. Laravel would report a stop in it as NotificationFailed.
+			// Do not stop in a notification channel, which can be any class. Laravel would report that as
+			// NotificationFailed.
 			if ($frame['function'] === 'send' && ($frames[$depth + 1]['function'] ?? null) === 'sendToNotifiable') {
 				return null;
 			}
@@ -82,7 +89,10 @@ final class SafePoint
 		return new self($frames);
 	}
 
-	/** Laravel would leave the pipeline of a callback open, which then swallows the commands of the job's catch block. */
+	/**
+	 * Discards the open pipelines on the stack. Laravel would leave the pipeline of a callback open, and it would then
+	 * swallow the commands of the job's catch block.
+	 */
 	public function discardPipelines(): void
 	{
 		foreach ($this->frames as $frame) {
@@ -131,7 +141,7 @@ final class SafePoint
 	}
 
 	/**
-	 * Queue::bulk() can still stop before its first job, and queues none then.
+	 * Whether Queue::bulk() is still at its first job. It can be stopped there, because it has queued nothing yet.
 	 *
 	 * @param list<Frame> $frames
 	 */
@@ -153,7 +163,10 @@ final class SafePoint
 		return null;
 	}
 
-	/** Such a job has taken its lock by now. If it were not queued, neither it nor its duplicates would run. */
+	/**
+	 * Whether the job is unique or debounced. Its dispatch must finish, because it has already taken its lock. If it
+	 * were not queued, neither it nor its duplicates would run.
+	 */
 	public static function excludesDuplicates(mixed $job): bool
 	{
 		return $job instanceof ShouldBeUnique || !empty($job->shouldBeUnique) || !empty($job->debounceOwner);

@@ -31,7 +31,10 @@ final class Transactions
 	{
 	}
 
-	/** @param array<string, int> $levels from before the job. Rolling back its own savepoint frees its caller */
+	/**
+	 * @param array<string, int> $levels the levels before the job. Only the job's own transaction or savepoint is
+	 *        marked, so its caller can continue after a rollback
+	 */
 	public static function markRollbackOnly(array $levels, LostException $cause): void
 	{
 		self::$marks ??= new WeakMap();
@@ -44,7 +47,8 @@ final class Transactions
 	}
 
 	/**
-	 * A rollback would now undo half of a dispatch or commit, so checkpoints wait for the end of the open transactions.
+	 * Suspends checkpoints until the open transactions end, because a rollback would now undo half of a dispatch or
+	 * commit.
 	 *
 	 * @param array<Connection> $connections
 	 */
@@ -114,7 +118,10 @@ final class Transactions
 		self::markOf($connection);
 	}
 
-	/** After an early rollback the job still counts on its transaction, so its further writes must not autocommit. */
+	/**
+	 * Begins the transactions again after an early rollback. The job still relies on them, so its further writes must
+	 * not autocommit.
+	 */
 	public static function reopen(): void
 	{
 		foreach (self::$marks ?? [] as $connection => $mark) {
@@ -128,7 +135,7 @@ final class Transactions
 		}
 	}
 
-	/** A release(), delete() or fail() that threw must not make a later job reopen anything. */
+	/** Cancels a pending reopen(), so that a release(), delete() or fail() that threw does not affect a later job. */
 	public static function afterJob(): void
 	{
 		foreach (self::$marks ?? [] as $mark) {
@@ -136,7 +143,10 @@ final class Transactions
 		}
 	}
 
-	/** Drops the mark of a transaction that has ended. A disconnect ends one without an event. */
+	/**
+	 * Returns the connection's mark, after dropping one whose transaction has ended. A disconnect ends a transaction
+	 * without any event.
+	 */
 	private static function markOf(Connection $connection): ?self
 	{
 		$mark = self::$marks[$connection] ?? null;

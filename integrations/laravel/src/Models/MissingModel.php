@@ -25,7 +25,7 @@ final class MissingModel
 
 	public function settle(object $job): void
 	{
-		// The handler that is still running takes the job for a success, and must not advance its chain or batch.
+		// Remove the chain and batch, because the handler that is still running would advance them as after a success.
 		foreach (['chained' => [], 'batchId' => null] as $property => $none) {
 			if (isset($job->$property)) {
 				$job->$property = $none;
@@ -33,7 +33,8 @@ final class MissingModel
 		}
 		$data = ['command' => serialize($this)] + $this->queued->payload()['data'];
 		$this->queued->getResolvedJob()->call($this->queued, $data);
-		// The caller usually learns of it when failed() restores the job. But a snapshot can still have the row.
+		// Throw to a synchronous caller. It usually gets the exception when failed() restores the job, but a snapshot
+		// can still have the row.
 		if ($this->queued instanceof SyncJob && $this->queued->hasFailed()) {
 			throw $this->exception;
 		}

@@ -18,7 +18,8 @@ use RedisLock\Laravel\Loss\DatabaseConnections;
 use WeakMap;
 
 /**
- * Where a connection led when a job's models were restored. Its name does not tell, because tenants often share a name.
+ * Records which database a connection led to when a job's models were restored. The connection's name is not enough,
+ * because tenants often share a name.
  *
  * @internal
  */
@@ -49,7 +50,7 @@ final class Origin
 	/** @var list<mixed> */
 	private readonly array $state;
 
-	/** No other connection can see its rows. */
+	/** Whether no other connection can see its rows, because it is in a transaction or in memory. */
 	private readonly bool $isPrivate;
 
 	/** @var array{string, string}|null a query for the schema, and its answer before the job's first switch */
@@ -93,7 +94,10 @@ final class Origin
 		return self::$jobs[$job] ?? [];
 	}
 
-	/** A reconnect follows the settings, and leaves no trace in the connection. */
+	/**
+	 * Whether the connection's settings are unchanged. A reconnect follows the settings, but leaves no trace in the
+	 * Connection object.
+	 */
 	public function hasSameSettings(): bool
 	{
 		return self::address($this->currentSettings()) === self::address($this->settings);
@@ -114,23 +118,25 @@ final class Origin
 	public function connect(): ?Connection
 	{
 		$current = DatabaseConnections::open()[$this->name] ?? null;
-		// A switch within one connection may have preceded the restoration unnoticed. Only a purge is certain.
+		// Only reconnect if the connection was purged. A switch within one connection may have happened unnoticed
+		// before the models were restored.
 		if ($this->isPrivate || ($current !== null && self::address($current->getConfig()) === $this->state[0])) {
 			return null;
 		}
 		$settings = (new ConfigurationUrlParser())->parseConfiguration($this->settings);
-		// The factory does not know the drivers of DB::extend().
+		// This can fail, because the factory does not know the drivers of DB::extend().
 		$db = rescue(fn () => app('db.factory')->make($settings, $this->name), report: false);
 		return $db !== null && self::stateOf($db) === $this->state ? $db : null;
 	}
 
-	/** Only a job that switches by a statement pays for this query. */
+	/** Records the current schema before a statement switches it. Only a job that does so pays for this query. */
 	private static function beforeStatement(mixed $sql, mixed $bindings, Connection $db): void
 	{
 		foreach (preg_match(self::SWITCH, $sql) === 1 ? self::$jobs ?? [] : [] as $origins) {
 			$origin = $origins[(string) $db->getNameWithReadWriteType()] ?? null;
 			if ($origin !== null && !($origin->wasLeft = $origin->wasLeft || !$origin->matches($db))) {
-				// In PostgreSQL, a SELECT or a real PREPARE would fix the isolation level of a transaction.
+				// Use SHOW in a PostgreSQL transaction, because a SELECT or a real PREPARE would fix its isolation
+				// level.
 				$path = $db->transactionLevel() > 0 ? 'show search_path' : 'select current_schemas(false)::text';
 				$origin->schema ??= self::ask($db, $db->getDriverName() === 'pgsql' ? $path : 'select database()');
 			}

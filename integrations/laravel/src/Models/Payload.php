@@ -36,7 +36,7 @@ final class Payload
 	{
 		$payload = new self();
 		$body = $queued->payload();
-		// Laravel's stand-ins for dispatchNow() and for tests.
+		// The payload is empty in Laravel's stand-in jobs for dispatchNow() and for tests.
 		if (!$body) {
 			return $payload;
 		}
@@ -58,13 +58,16 @@ final class Payload
 			if ($parsed === false) {
 				return null;
 			}
-			// The later jobs of a chain are still text, and get their models when they run.
+			// Skip the later jobs of a chain, which are still serialized and get their models when they run.
 			$payload->visit(array_diff_key((array) $parsed, ['chained' => true]));
 		}
 		return $payload;
 	}
 
-	/** A quick test, for jobs that may never take a lock. An encrypted payload can hold anything. */
+	/**
+	 * Quickly tests whether the payload may name models, for jobs that may never take a lock. An encrypted payload
+	 * always may.
+	 */
 	public static function mayNameModels(Job $queued): bool
 	{
 		$command = $queued->payload()['data']['command'] ?? null;
@@ -87,7 +90,7 @@ final class Payload
 		return $class . serialize(array_filter((array) $columns, is_scalar(...)));
 	}
 
-	/** It instantiates identifiers only, and so runs no code of the application. */
+	/** Unserializes a payload without running application code, because it only instantiates model identifiers. */
 	private static function parse(string $serialized): mixed
 	{
 		preg_match_all('/O:\d+:"([\w\\\\]*Identifier)"/', $serialized, $names);

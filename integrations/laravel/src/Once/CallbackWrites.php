@@ -42,7 +42,7 @@ final class CallbackWrites
 		}
 	}
 
-	/** A new job in a database queue is the callback's own work. */
+	/** Counts a job that was pushed onto a database queue as a write, because it is the callback's own work. */
 	public static function afterPush(Connection $db): void
 	{
 		foreach (self::$running as $one) {

@@ -20,7 +20,10 @@ use Throwable;
  */
 final class QueuedJobs
 {
-	/** Errors of a queue that cannot have accepted a job a moment ago. After a timeout, the job may still arrive. */
+	/**
+	 * Matches the errors which show that a queue cannot have accepted a job a moment ago. Timeouts are not among them,
+	 * because the job may still arrive.
+	 */
 	private const REFUSES_ALL = '/refused|No such file|getaddrinfo|translate host|not configured|NOAUTH|WRONGPASS'
 		. '|access denied|authentication failed|does not exist|doesn\'t exist|no such table|transaction is aborted/i';
 
@@ -70,8 +73,8 @@ final class QueuedJobs
 	}
 
 	/**
-	 * Deletes the waiting jobs whose payload contains the text, and maybe other waiting ones. No worker can have one of
-	 * them, which a look before the queue's own clear() could not promise.
+	 * Deletes the waiting jobs whose payload contains the text, and possibly other waiting jobs. No worker can have
+	 * reserved a job that it yields. Reading the queue before its own clear() could not guarantee that.
 	 *
 	 * @return Generator<int, string, void, int> yields those payloads, and returns the number of deleted jobs
 	 */

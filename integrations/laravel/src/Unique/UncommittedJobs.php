@@ -14,7 +14,7 @@ use WeakMap;
  */
 final class UncommittedJobs
 {
-	/** Each costs a query after a rollback. Further ones keep their locks. */
+	/** The most jobs to track, because each costs a query after a rollback. Any further jobs keep their locks. */
 	private const MOST = 1000;
 
 	/** @var WeakMap<Connection, list<array{int, Dispatch}>> each with the level of the transaction that has its row */
