@@ -10,8 +10,9 @@ use Throwable;
 use WeakMap;
 
 /**
- * PHP calls no destructors after a fatal error, so this calls those of Symfony's locks. Only they know autoRelease.
- * Out of memory, PHP frees local variables first, so their locks are not here any more.
+ * Releases Symfony's locks after a fatal error, when PHP calls no destructors. It calls their destructors itself,
+ * because only those know about autoRelease. When PHP runs out of memory, it frees local variables first, so locks in
+ * such variables cannot be released here.
  *
  * @internal
  */
@@ -28,7 +29,8 @@ final class FatalError
 			self::$locks = new WeakMap();
 			register_shutdown_function(static function (): void {
 				if (((error_get_last()['type'] ?? 0) & self::TYPES) !== 0) {
-					// Last, because the application's shutdown functions may still need their locks.
+					// Register again to run last, because the application's shutdown functions may still need their
+					// locks.
 					register_shutdown_function(self::release(...));
 				}
 			});
@@ -45,7 +47,7 @@ final class FatalError
 			try {
 				$lock->__destruct();
 			} catch (Throwable) {
-				// Its lease ends it, and the other locks still get their turn.
+				// This lock will expire by itself. Continue with the others.
 			}
 		}
 	}

@@ -37,7 +37,10 @@ final class Readers
 		return $readers;
 	}
 
-	/** True while another Key uses the same lock. One whose time is over loses it here, so it cannot release later. */
+	/**
+	 * Whether another Key still uses the same lock. A Key whose time is over loses the lock here, so that it cannot
+	 * release the lock later.
+	 */
 	public static function isJoined(Holding $holding): bool
 	{
 		foreach ($holding->joined ? self::$keys ?? [] : [] as $other => $key) {

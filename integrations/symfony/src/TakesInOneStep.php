@@ -11,14 +11,15 @@ use Symfony\Component\Semaphore\Key as SemaphoreKey;
 use Symfony\Component\Semaphore\Semaphore;
 
 /**
- * For a store. Symfony's Lock and Semaphore note an acquisition only after the store has returned, and their
- * destructors release nothing without that note. isAcquired() makes the same note, so it is part of the step.
+ * Lets a store acquire a lock, and have Symfony record that, without an interruption in between. Symfony's Lock and
+ * Semaphore only record an acquisition after the store has returned, and without that record their destructors release
+ * nothing. isAcquired() makes the same record, so it is called within the step.
  *
  * @internal
  */
 trait TakesInOneStep
 {
-	/** exists() must return true for this Key without a round trip. */
+	/** The Key that was just acquired. exists() must return true for it without a round trip. */
 	private ?object $justTaken = null;
 
 	/** @param Closure(): void $take throws if it does not get the lock */

@@ -7,7 +7,7 @@ use Doctrine\DBAL\Driver\Exception;
 use RedisLock\LostException;
 
 /**
- * A loss that turned a commit into a rollback.
+ * Thrown when a lost lock has turned a commit into a rollback.
  *
  * @internal
  */

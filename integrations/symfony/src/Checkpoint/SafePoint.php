@@ -14,8 +14,9 @@ use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
 
 /**
- * Decides whether a checkpoint may throw: only if all of Symfony's and Doctrine's code between it and the handler's
- * lock is known to bear an exception. Anything else finishes first, such as a transport's send or a rate limiter.
+ * Decides whether a checkpoint may throw. It may only do so if all of Symfony's and Doctrine's code between the
+ * checkpoint and the handler's lock is known to be safe against exceptions. Any other code finishes first, such as a
+ * transport's send or a rate limiter.
  *
  * @internal
  * @phpstan-type Frame array{function: string, class?: class-string, object?: object, args?: array<mixed>}
@@ -24,18 +25,18 @@ final class SafePoint
 {
 	/** Patterns: a class or namespace => its methods that an exception leaves consistent. Closures count as listed. */
 	private const STOPPABLE = [
-		// They only pass control on, or read.
+		// These only pass control on, or read.
 		'Symfony/Component/(DependencyInjection|EventDispatcher|PropertyAccess|VarExporter)' => '.*',
 		'Symfony/Component/(Console|Process|Serializer|Validator)' => '.*',
 		'Symfony/Bundle/FrameworkBundle/Console|Symfony/Contracts/Service' => '.*',
 		'Symfony/Bridge/Doctrine/(ContainerAwareEventManager|ManagerRegistry|Middleware|Validator)' => '.*',
 		'Doctrine/(Common|Persistence/ObjectManagerDecorator|Bundle/DoctrineBundle/Repository)' => '.*',
-		// The way into a handler.
+		// These lead into a handler.
 		'Symfony/Component/Messenger/(\w*MessageBus|Handler|Transport/Sync)' => '.*',
 		'Symfony/Component/Messenger/Middleware/HandleMessageMiddleware' => '.*',
 		'Symfony/Bridge/Doctrine/Messenger/\w+Middleware' => 'handle|handleForManager',
 		'Symfony/Component/Scheduler/Messenger/ServiceCallMessageHandler' => '__invoke',
-		// Nothing has been sent or stored yet.
+		// In these methods, nothing has been sent or stored yet.
 		'Symfony/Component/HttpClient/(\w+Client|Response/AsyncResponse)' => 'request|send\w*Request|__construct',
 		'Symfony/Component/Mailer/(Mailer|Transport|Messenger)' => 'send|__invoke',
 		'Symfony/Component/Cache/(Adapter|LockRegistry)' => 'get|doGet|contractsGet|compute|delete',
@@ -44,7 +45,7 @@ final class SafePoint
 		'Doctrine/DBAL/(Connections?|Driver|Logging|Portability|Query|Statement)' => '.*',
 		'Doctrine/ORM/(Decorator|EntityManager|EntityRepository|Event|Id|Persisters|Proxy|Tools/Pagination)' => '.*',
 		'Doctrine/ORM/(\w*Query(?!/)|Query/Exec/(Single|Finalized)\w+|\w+Collection)' => '.*',
-		// A flush rolls back. Its listeners before and after the transaction must finish.
+		// A flush is safe because it rolls back, but its listeners before and after the transaction must finish.
 		'Doctrine/ORM/UnitOfWork' => 'commit|execute\w+|loadCollection|persist|doPersist|persistNew',
 	];
 
@@ -53,7 +54,8 @@ final class SafePoint
 	{
 		$frames = debug_backtrace();
 		$isGuard = static fn (array $one): bool => $one['function'] === 'guard' && ($one['object'] ?? null) === $lock;
-		// The middleware of a synchronous message commits after guard() has returned.
+		// Without guard(), stop at the dispatch, because a synchronous message's middleware commits after guard() has
+		// returned.
 		$isDispatch = static fn (array $one): bool => ($one['object'] ?? null) instanceof Dispatch;
 		$end = array_key_first(array_filter($frames, $isGuard) ?: array_filter($frames, $isDispatch));
 		$callee = null;
@@ -66,7 +68,10 @@ final class SafePoint
 		return true;
 	}
 
-	/** Such a dispatch takes a lock first. If the message were not sent, its retry would be dropped as a duplicate. */
+	/**
+	 * Whether the message is being dispatched with a DeduplicateStamp. That dispatch must finish, because it takes a
+	 * lock first. If the message were not sent, its retry would be dropped as a duplicate.
+	 */
 	public static function isDeduplicated(mixed $envelope): bool
 	{
 		return $envelope instanceof Envelope
@@ -87,7 +92,8 @@ final class SafePoint
 				return true;
 			}
 		}
-		// Other events come in the middle of an operation, or report one that has happened.
+		// Of the framework's events, only MessageEvent is safe. The others come in the middle of an operation, or
+		// report one that has happened.
 		if ($object instanceof EventDispatcherInterface && $method === 'dispatch' && is_object($argument)) {
 			return $argument instanceof MessageEvent || !self::isFramework($argument::class);
 		}

@@ -13,8 +13,8 @@ use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Definition;
 
 /**
- * Gives the fence table and the DBAL middleware to an application that injects Once. Only autowiring shows that, and
- * Doctrine has collected its middlewares by then.
+ * Gives the fence table and the DBAL middleware to an application that injects Once. That is only known after
+ * autowiring, when Doctrine has already collected its middlewares, so this pass adds ours itself.
  *
  * @internal
  */
@@ -32,7 +32,7 @@ final class OncePass implements CompilerPassInterface
 			if ($isListed) {
 				$middleware->addMethodCall('allowFencing', [$name, $databases->getArgument(4)]);
 			}
-			// On the other connections it only sees the writes that once() warns of.
+			// On a connection that is not listed, the middleware only detects the writes that once() warns about.
 			if (!$container->has($isListed ? "redislock.fenced_writes.$name" : DbalMiddleware::class)) {
 				$configuration = $container->findDefinition("doctrine.dbal.{$name}_connection.configuration");
 				$others = array_column($configuration->getMethodCalls(), 1, 0)['setMiddlewares'][0] ?? [];

@@ -24,11 +24,11 @@ use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Throwable;
 
 /**
- * Stands directly before handle_message, inside all transactions of the bus. It keeps the MessageLock from a handler
- * whose parameter has another type.
+ * Withholds the MessageLock from a handler whose parameter has another type. It runs directly before handle_message,
+ * inside all transactions of the bus.
  *
- * Messenger gives a batch handler no Acknowledger outside a worker, so the lock would take that argument's place. This
- * provides one, and flushes the batch at once, as the handler would without it.
+ * Outside a worker, Messenger gives a batch handler no Acknowledger, so the lock would take that argument's place. This
+ * middleware provides one, and flushes the batch at once, as the handler would without it.
  *
  * @internal
  */
@@ -51,7 +51,7 @@ final class HandlerMiddleware implements MiddlewareInterface
 		$handlers = [...$this->handlers->getHandlers($envelope)];
 		$takers = array_filter($handlers, self::takesLock(...));
 		$withoutLock = new HandlerArgumentsStamp(array_slice($arguments, 1));
-		// Without any, handle_message may have another locator.
+		// If we found no handler at all, keep the lock, because handle_message may use another locator.
 		if ($takers === [] && $handlers !== []) {
 			return $stack->next()->handle($envelope->with($withoutLock), $stack);
 		}

@@ -10,7 +10,7 @@ use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 
 /**
- * Stands behind send_message. A message that gets here was not sent, so it needs its lock.
+ * Acquires the lock of a message that has passed send_message without being sent, and is about to be handled.
  *
  * @internal
  */

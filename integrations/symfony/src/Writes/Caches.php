@@ -22,7 +22,10 @@ final class Caches
 	{
 	}
 
-	/** The result cache cannot be cleared afterwards instead: its pool may hold the application's other items. */
+	/**
+	 * Runs the callback without letting it store anything in the result cache. That cache cannot be cleared afterwards
+	 * instead, because its pool may hold the application's other items.
+	 */
 	public function withoutStoringResults(callable $callback): void
 	{
 		$replaced = [];
@@ -33,7 +36,7 @@ final class Caches
 				$configuration->setResultCache(new class ($pool) extends ProxyAdapter {
 					public function save(CacheItemInterface $item): bool
 					{
-						// A query that the callback has made keeps this pool.
+						// Only refuse during once(), because a query that the callback created keeps this pool.
 						return OnceCall::current() === [] && parent::save($item);
 					}
 				});
@@ -51,7 +54,9 @@ final class Caches
 		}
 	}
 
-	/** Whole regions of the second-level cache, because any read after a write may have stored something. */
+	/**
+	 * Evicts whole regions of the second-level cache, because any read after a write may have stored something there.
+	 */
 	public function evictEntities(): void
 	{
 		foreach ($this->databases->managersOf($this->db) as $manager) {
@@ -62,7 +67,7 @@ final class Caches
 					$manager->getCache()?->evictQueryRegions();
 				});
 			} catch (Throwable) {
-				// It must not hide the cause of the rollback. Symfony's pools log their own failures.
+				// This must not hide the cause of the rollback. Symfony's pools log their own failures.
 			}
 		}
 	}

@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Writes;
 
 /**
- * What the middleware reads before the lock is acquired, if that middleware names the lock or makes the message
- * synchronous. The previous holder may change it.
+ * Tracks what a middleware reads before the lock is acquired, because the previous holder may still change that data.
+ * The lock is acquired this late if the middleware names the lock or makes the message synchronous.
  *
  * @internal
  */

@@ -12,8 +12,9 @@ use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Throwable;
 
 /**
- * One pass through the bus under a scope. It holds back the acknowledgements of a batch until the end, because each
- * releases a lock: a successor could then get the rest of the batch refused, or the commit of doctrine_transaction.
+ * One pass through the bus under a scope. It holds back the acknowledgements of a batch until the end, because each of
+ * them releases a lock. A successor could then cause the rest of the batch, or the commit of doctrine_transaction, to
+ * be rejected.
  *
  * @internal
  */
@@ -51,7 +52,8 @@ final class Handling
 	/** @param Throwable|null $failure what the bus threw, which has rolled its transaction back */
 	public function sendAcknowledgements(?Throwable $failure): void
 	{
-		// Wrapped, because a worker retries the envelope that an exception carries, and that is another message's.
+		// Wrap the failure, because a worker retries the envelope that an exception carries, which belongs to another
+		// message.
 		$cause = $this->scope->refusal() ?? ($failure === null
 			? null
 			: new RuntimeException("The batch was not committed: {$failure->getMessage()}", 0, $failure));

@@ -69,7 +69,10 @@ final class SchemaListener
 		$table->setPrimaryKey(['resource']);
 	}
 
-	/** An application that neither has the table nor asks for it keeps its schema. */
+	/**
+	 * Whether the connection's schema should have the table. It should not if the application neither has it nor asks
+	 * for it.
+	 */
 	private function belongsTo(Connection $connection): bool
 	{
 		// Doctrine does not see a table that schema_filter hides, and would create it again in each migration.

@@ -8,8 +8,8 @@ use RedisLock\Symfony\Checkpoint\Checkpoints;
 use Symfony\Component\Cache\CacheItem;
 
 /**
- * Puts a checkpoint before the calls of a cache adapter. It is for a subclass, which keeps the adapter's type and
- * methods. get() and delete() come through these methods too.
+ * Puts a checkpoint before the calls of a cache adapter. It is used in a subclass, which keeps the adapter's type and
+ * methods. get() and delete() are covered too, because they call these methods.
  *
  * @internal
  */

@@ -25,7 +25,10 @@ final class GatedStack implements StackInterface, MiddlewareInterface
 {
 	private ?MiddlewareInterface $behindGate = null;
 
-	/** Until it has passed. A retry skips the middleware that has run, which may have named the lock. */
+	/**
+	 * The envelope that has not passed the gate yet. It is kept because a retry skips the middleware that has already
+	 * run, which may have named the lock.
+	 */
 	private ?Envelope $atGate = null;
 
 	private bool $isUnsent = false;

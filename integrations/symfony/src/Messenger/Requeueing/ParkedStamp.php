@@ -7,7 +7,7 @@ namespace RedisLock\Symfony\Messenger\Requeueing;
 use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
 
 /**
- * On a message that is being requeued: a release of this lock may end its delay.
+ * Marks a message that is being requeued, so that a release of this lock may end its delay.
  *
  * @internal
  */

@@ -8,8 +8,9 @@ use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
 
 /**
- * Names the lock of a parked message in a header. Unlike a stamp, SQL can match it whatever the body's format, workers
- * without this class ignore it, and a retry does not inherit it. The application's serializer sees none of this.
+ * Names the lock of a parked message in a header. A header is used instead of a stamp because SQL can match it whatever
+ * the body's format, workers without this class ignore it, and a retry does not inherit it. The application's
+ * serializer sees none of this.
  *
  * @internal
  */

@@ -23,11 +23,13 @@ final class Sqs
 	public static function adapt(Envelope $envelope, object $transport): Envelope
 	{
 		$stamps = $envelope->all();
-		// If the transport is hidden, it is better to restart the count of retries than to lose the message.
+		// If the transport's mode cannot be found, remove the stamp anyway. Restarting the count of retries is better
+		// than losing the message.
 		if (self::skipsRetries($transport, self::DEPTH) ?? isset($stamps[self::BRIDGE . 'AmazonSqsReceivedStamp'])) {
 			$envelope = $envelope->withoutAll(RedeliveryStamp::class);
 		}
-		// A FIFO queue discards a message whose deduplication id it has seen. Without one, it compares the content.
+		// Set a new deduplication id, because a FIFO queue discards a message whose id, or else whose content, it has
+		// seen.
 		foreach (array_slice($stamps[self::BRIDGE . 'AmazonSqsFifoStamp'] ?? [], -1) as $fifo) {
 			// @phpstan-ignore method.notFound (the bridge is not installed)
 			$envelope = $envelope->with(new $fifo($fifo->getMessageGroupId(), bin2hex(random_bytes(16))));
@@ -36,8 +38,8 @@ final class Sqs
 	}
 
 	/**
-	 * With an explicit delete_on_rejection: true, send() skips each envelope that has a RedeliveryStamp. No method
-	 * tells the mode.
+	 * Whether the transport's send() skips envelopes with a RedeliveryStamp, as it does with an explicit
+	 * delete_on_rejection: true. No method reveals that mode, so this reads a private property.
 	 *
 	 * @return bool|null null: it is no SQS transport, and none was found inside it
 	 */

@@ -7,7 +7,7 @@ namespace RedisLock\Symfony\Messenger\Requeueing;
 use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
 
 /**
- * On a received message whose delay was ended early.
+ * Marks a received message whose delay was ended early.
  *
  * @internal
  */
