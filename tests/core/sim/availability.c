@@ -19,10 +19,10 @@ typedef enum plan_kind {
 
 enum {
 	OPERATOR,
-	HOLDER, /* with an odd number it may have to log in, which takes a round trip */
+	HOLDER, /* a process with an odd number may have to log in, which takes a round trip */
 	RIVAL,
 	QUARANTINE_S = 182,
-	/* Of explicit renewals: there is not room for any number of operations. */
+	/* The most explicit renewals in a schedule, because only a limited number of operations can be recorded. */
 	MOST_RENEWALS = 400
 };
 
@@ -30,12 +30,12 @@ static struct {
 	plan_kind kind;
 	bool by_thread;
 	bool chosen;
-	int64_t period; /* between two renewals */
-	int64_t start;  /* of the race */
+	int64_t period; /* the time between two renewals */
+	int64_t start;  /* when the race begins */
 	int answered, winners;
 	bool held; /* the holder has got the lock */
 	bool evicted;
-	int failed, silent; /* nodes */
+	int failed, silent; /* how many nodes have failed, and how many of those are silent */
 	bool over;
 } plan;
 
@@ -68,7 +68,7 @@ static rl_status release(process *process)
 	return status;
 }
 
-/* Opens the connections. */
+/* Inspects the lock, which opens the process's connections. */
 static void inspect(process *process)
 {
 	rl_inspection inspection;
@@ -207,7 +207,7 @@ static void hold(process *process)
 	}
 }
 
-/* It takes nodes away from the holder's acquire, and leaves larger fences on the nodes that lack the lock. */
+/* The rival takes nodes away from the holder's acquire, and leaves larger fences on the nodes that lack the lock. */
 static void rival(process *process)
 {
 	make_lock(process, 1000);
@@ -220,7 +220,10 @@ static void rival(process *process)
 	plan.answered++;
 }
 
-/* One renewal finds a node that lacks the lock. An owner reads a slow node's refusal with the renewal after that. */
+/*
+ * How long a repair may take. The thread finds a node that lacks the lock with one renewal. An owner needs more,
+ * because it only reads a slow node's refusal with the following renewal.
+ */
 static int64_t time_to_repair(void)
 {
 	return (plan.by_thread ? 1 : 4) * (plan.period + sim_profile.timeout_us) + 2 * SIM_S;
@@ -269,7 +272,7 @@ static void operate(process *process)
 		process_sleep(process, 100 * SIM_MS);
 	}
 	if (plan.kind == PLAN_EVICTION) {
-		/* With open connections the release by token reaches every node, too. */
+		/* Open the connections first, so that the release by token also reaches every node. */
 		inspect(process);
 		process_sleep(process, sim_spread(1, 1500 * SIM_MS));
 		evict(process);
@@ -277,7 +280,7 @@ static void operate(process *process)
 		process_sleep(process, time_to_repair());
 		restart_all(process);
 	} else {
-		/* The thread does not wait for its first regular renewal. */
+		/* The thread needs less time, because it repairs before its first regular renewal. */
 		process_sleep(process, plan.by_thread ? 3 * SIM_S : time_to_repair());
 		fail_minority();
 		process_sleep(process, sim_profile.lease_ms[HOLDER] * SIM_MS * 3 / 2);

@@ -40,7 +40,7 @@ void copies_before_script(node *node)
 	fence_before = sim_profile.quorum ? stored_fence(node) : 0;
 }
 
-/* values: mode, token, fence, number of the repair. */
+/* Whether the key is the reservation of this repair. `values` are the mode, token, fence and number of the repair. */
 static bool is_its_reservation(const store_key *key, const store_text *values)
 {
 	char text[64];
@@ -50,7 +50,7 @@ static bool is_its_reservation(const store_key *key, const store_text *values)
 	return key != NULL && store_same(store_text_of(key), (store_text) {text, (size_t) length});
 }
 
-/* What is wrong with the token that has just replaced a reservation. NULL: nothing. */
+/* Returns what is wrong with the token that has just replaced a reservation, or NULL if nothing is. */
 static const char *judge_commit(node *node, int client, const store_text *values)
 {
 	int confirmations = 0;

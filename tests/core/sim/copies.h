@@ -7,12 +7,15 @@
 
 void copies_begin(void);
 
-/* A node is about to run a script on the lock, and has run it. before: the lock key; NULL: there was none. */
+/*
+ * Call these before and after a node runs a script on the lock. `before` is the earlier lock key, or NULL if there was
+ * none.
+ */
 void copies_before_script(node *node);
 void copies_after_script(node *node, int client, rl_script_id id, const store_key *before, const store_text *values,
 	int64_t verdict);
 
-/* The process has released the lock, and all its messages have arrived. */
+/* Checks that no copy is left. Call it when the process has released the lock and all its messages have arrived. */
 void copies_check_released(const process *process);
 
 #endif

@@ -38,7 +38,7 @@ static const char *judge(store *store, int client, rl_script_id id, int64_t verd
 	const store_key *lock, *fence, *record;
 	store_text token;
 
-	/* Finding a key that has expired moves another one. */
+	/* Drop expired keys first. Otherwise finding one of them would move a key that we already point to. */
 	store_drop_expired(store);
 	lock = store_find(store, process_lock_key());
 	fence = store_find(store, process_fence_key());

@@ -8,7 +8,7 @@
 /* Gives the process's new lock its details, if the schedule has any. */
 void details_give(process *process);
 
-/* A node has run a script on the lock. */
+/* Checks the details after a node has run a script on the lock. */
 void details_after_script(node *node, int client, rl_script_id id, int64_t verdict);
 
 #endif

@@ -7,16 +7,16 @@
 
 void holds_begin(void);
 
-/* Before the first release of an ownership: may give the lock a minimum hold. Returns when that ends; 0: it has none. */
+/* Randomly gives the lock a minimum hold, before its first release. Returns when the hold ends, or 0 if it has none. */
 int64_t holds_draw(process *process);
 
-/* A release with a minimum hold has succeeded. */
+/* Records that a release with a minimum hold has succeeded. */
 void holds_promised(int64_t until);
 
-/* An acquire or attach that began at that moment has succeeded. */
+/* Checks that a successful acquire or attach, which began at that moment, has not broken a minimum hold. */
 void holds_check_acquired(const process *process, int64_t started);
 
-/* What is wrong with the lock key after the script "hold". NULL: nothing. */
+/* Returns what is wrong with the lock key after the script "hold", or NULL if nothing is. */
 const char *holds_judge(const store_key *before, const store_key *after, store_text token, int64_t verdict);
 
 #endif

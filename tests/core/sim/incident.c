@@ -3,7 +3,7 @@
 #include "cluster.h"
 
 typedef enum incident_kind {
-	INCIDENT_NONE, /* but slots may move, and masters may be replaced as planned */
+	INCIDENT_NONE, /* no failure, but slots may move, and masters may be replaced as planned */
 	INCIDENT_SLOW_MIGRATION,
 	INCIDENT_CRASH,
 	INCIDENT_HANG,
@@ -30,7 +30,7 @@ void incident_plan(void)
 	}
 	victim = (int) sim_between(0, (p->quorum ? p->nodes : p->masters) - 1);
 	silent = kind == INCIDENT_HANG || sim_chance(50);
-	/* Often before the first renewal, when the thread has not talked to any server yet. */
+	/* The incident often comes before the first renewal, when the thread has not talked to any server yet. */
 	start = 300 * SIM_MS + sim_between(0, lease * 2 / 3);
 	duration = kind == INCIDENT_NEW_ADDRESSES ? 0 : sim_between(lease / 10, 2 * lease);
 	if (kind == INCIDENT_NEW_ADDRESSES) {
@@ -39,7 +39,7 @@ void incident_plan(void)
 	}
 }
 
-/* The keys move at once, and the slots stay open: only ASKING reaches them. */
+/* Moves the keys at once but leaves the slots open, so that only a command after ASKING reaches them. */
 static void migrate_slowly(process *process)
 {
 	const store *source = &node_all[0].store;

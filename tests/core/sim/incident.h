@@ -1,4 +1,4 @@
-/* The one failure of a schedule of renewal.c, and what it excuses. */
+/* The single failure in a schedule of renewal.c, and the faults that it excuses. */
 #ifndef INCIDENT_H
 #define INCIDENT_H
 
@@ -7,7 +7,7 @@
 /* Draws what happens, to which server, and when. */
 void incident_plan(void);
 
-/* A program that makes it happen. */
+/* The program of the process that causes the incident. */
 void incident_run(process *process);
 
 int64_t incident_start(void);

@@ -66,7 +66,7 @@ static int shards(void)
 	return sim_profile.sharded ? sim_profile.masters : 1;
 }
 
-/* Consecutive numbers are on consecutive masters. */
+/* Gives the lock a name on the master with that number, so that consecutive numbers are on consecutive masters. */
 static void init_lock(process *process, rl_lock *lock, int number, int64_t lease_ms)
 {
 	for (int i = 0;; i++) {
@@ -91,7 +91,9 @@ static rl_client *new_client(process *process, int replicas)
 	return client;
 }
 
-/* On a cluster the master and, with `replicas`, its replica; on a quorum a majority. */
+/*
+ * Checks that enough servers have the lease: the master and, with `replicas`, its replica, or a majority of a quorum.
+ */
 static void check_stored(const lease *lease, int64_t until)
 {
 	const int needed = sim_profile.quorum ? sim_profile.nodes / 2 + 1 : 1 + lease->client->endpoint->replicas;
@@ -104,7 +106,7 @@ static void check_stored(const lease *lease, int64_t until)
 
 		node->store.time_us = node_clock(node);
 		key = store_find(&node->store, name);
-		/* Converting between clocks rounds. */
+		/* Allow 2 microseconds, because converting between clocks rounds. */
 		copies += key != NULL && node_when_over(node, key->expires_ms) + 2 >= until;
 	}
 	/* A key that has just moved is not on the new master's replica yet. */
@@ -152,7 +154,7 @@ static void take(process *process, lease *lease, int number)
 		(rl_listener) {.tell = on_loss, .context = lease});
 }
 
-/* Afterwards the thread's renewals find a lease that is long enough already. */
+/* Renews a lease for three times its TTL, so that the thread's renewals find it long enough already. */
 static void renew_for_longer(process *process, lease *lease)
 {
 	sim_trace("c0: renews %.*s for longer", (int) lease->lock.keys.lock.length, lease->lock.keys.lock.data);
@@ -160,7 +162,10 @@ static void renew_for_longer(process *process, lease *lease)
 		3 * sim_profile.lease_ms[0], &process->error);
 }
 
-/* A connection that breaks under a command says nothing against its master, so the repeat must go there at once. */
+/*
+ * Checks that a renewal is repeated on the same master at once if its connection breaks, because that is no failure of
+ * the master.
+ */
 static void renew_through_reset(process *process, lease *lease)
 {
 	const int64_t deadline = sim_now + 200 * SIM_MS;

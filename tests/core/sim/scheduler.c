@@ -9,7 +9,7 @@
 #include <poll.h>
 
 static rl_scheduler scheduler;
-/* For each worker: the suspension that it is in, 0: none; and whether it was woken from it. */
+/* For each worker, the id of its current suspension (0 if it has none), and whether it was woken from it. */
 static int64_t suspended_in[SIM_CLIENTS];
 static bool woken[SIM_CLIENTS];
 
@@ -88,7 +88,10 @@ void scheduler_check_acquire(const process *process, rl_status status)
 	const operation *own = &operation_all[process->operation];
 	const struct process *other = process->runtime.scheduler != NULL && own->wait_us > 0 ? first_other(process) : NULL;
 
-	/* A worker that gives back an earlier ownership first enters the line later than its call began. */
+	/*
+	 * Skip workers that first give back an earlier acquisition, because they enter the line later than their call
+	 * began.
+	 */
 	if (other == NULL || own->of >= 0 || operation_all[other->operation].of >= 0 || sim_broken() != NULL) {
 		return;
 	}

@@ -22,7 +22,7 @@ static const char names[NAMES + 1] = "abcdefgh";
 static struct {
 	int64_t fence;
 	int64_t at;
-	int64_t until; /* its lease; 0: it was given up */
+	int64_t until; /* the end of its lease; 0 if it was given up */
 	int client;
 } holders[NAMES];
 
@@ -58,7 +58,7 @@ static int name_of(const rl_lock *lock)
 	return lock->keys.lock.data[lock->keys.lock.length - 1] - names[0];
 }
 
-/* A failover may lose locks, so a cluster is checked only for its times. */
+/* Checks exclusion and the order of fences. A cluster is exempt, because a failover may lose locks. */
 static void check_acquired(const process *process, const rl_lock *lock, int64_t began)
 {
 	const int name = name_of(lock);

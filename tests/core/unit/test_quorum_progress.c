@@ -97,7 +97,7 @@ static void a_fiber_uses_a_node_that_has_hung(void **state)
 	assert_in_range(sim_now, 5 * S, 9 * S);
 }
 
-/* As the batched polls of fibers do. */
+/* The batched polls of fibers are such calls. */
 static void a_call_that_cannot_log_in_does_not_blame_the_node(void **state)
 {
 	fixture *f = *state;
@@ -285,7 +285,7 @@ static void a_probe_does_not_wait_again_for_a_hung_node(void **state)
 	free_set(&set);
 }
 
-/* Two grants, two raises and the renewal of the aged leases. */
+/* The set needs five round trips: two grants, two raises and the renewal of the aged leases. */
 static void a_free_set_succeeds_if_each_answer_is_in_time(void **state)
 {
 	fixture *f = *state;
@@ -303,7 +303,7 @@ static void a_free_set_succeeds_if_each_answer_is_in_time(void **state)
 	free_set(&set);
 }
 
-/* That try ends after the wait. Two grants, two raises and the renewal follow it. */
+/* The last try ends after the wait. Two grants, two raises and the renewal follow it. */
 static void a_set_succeeds_if_it_gets_a_held_name_with_the_last_try(void **state)
 {
 	fixture *f = *state;

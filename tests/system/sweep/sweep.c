@@ -18,7 +18,7 @@ static struct {
 
 static zend_execute_data *base;
 static zend_fiber_context *fiber;
-static zend_long first_check; /* at which to try a throw; 0: none is to come */
+static zend_long first_check; /* the first check at which to try a throw; 0 if none is to come */
 static bool has_thrown;
 
 static void request_interrupt(void)
@@ -72,7 +72,9 @@ static void try_to_throw(zend_execute_data *frame)
 
 static void interrupt(zend_execute_data *frame)
 {
-	/* The first interrupt of all comes from the VM, as it enters a job. */
+	/*
+	 * The address in the VM that calls this handler. The very first interrupt comes from there, as the VM enters a job.
+	 */
 	static void *vm;
 
 	(void) frame;
@@ -82,7 +84,10 @@ static void interrupt(zend_execute_data *frame)
 	if (first_check > 0 && EG(current_fiber_context) == fiber && ++progress->check >= first_check) {
 		try_to_throw(EG(current_execute_data));
 	}
-	/* The VM checks again at once and would never go on, so there the next opcode makes the request. */
+	/*
+	 * Do not request another interrupt from inside the VM, which would check again at once and never continue. There,
+	 * the next opcode makes the request.
+	 */
 	if (__builtin_return_address(0) != vm) {
 		request_interrupt();
 	}
