@@ -68,7 +68,7 @@ final class BareJobTest extends QueueTestCase
 
 	private function work(int $tries): void
 	{
-		app('queue.worker')->runNextJob($this->queue, $this->id, new WorkerOptions(sleep: 0, maxTries: $tries));
+		$this->workNextJob($this->queue, $this->id, new WorkerOptions(sleep: 0, maxTries: $tries));
 	}
 
 	private function assertFailedForTheTrait(): void

@@ -221,7 +221,7 @@ final class OnceTest extends DatabaseTestCase
 		dispatch(new ScriptedJob(fn () => Fenced::once('2', self::write(...)), [Fenced::writes('a')]));
 		$states = [];
 		for ($round = 0; $round < 3; $round++) {
-			app('queue.worker')->runNextJob('database', $this->id, new WorkerOptions(sleep: 0, maxTries: 2));
+			$this->workNextJob('database', $this->id, new WorkerOptions(sleep: 0, maxTries: 2));
 			$states[] = [$this->database->committed(), $afterCommit, DB::transactionLevel()];
 		}
 		$this->assertSame([[0, 0, 0], [1, 0, 0], [4, 1, 0]], $states);

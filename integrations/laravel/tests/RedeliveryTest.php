@@ -97,7 +97,7 @@ final class RedeliveryTest extends QueueTestCase
 	{
 		$this->travel($seconds)->seconds();
 		for (; $count > 0; $count--) {
-			app('queue.worker')->runNextJob($this->queue, $this->id, new WorkerOptions(sleep: 0, maxTries: 9));
+			$this->workNextJob($this->queue, $this->id, new WorkerOptions(sleep: 0, maxTries: 9));
 		}
 	}
 }

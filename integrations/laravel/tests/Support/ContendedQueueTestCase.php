@@ -50,7 +50,7 @@ abstract class ContendedQueueTestCase extends QueueTestCase
 	protected function runJobs($count = 1, $queue = null): void
 	{
 		for (; $count > 0; $count--) {
-			app('queue.worker')->runNextJob($this->queue, $queue ?? $this->id, new WorkerOptions(sleep: 0));
+			$this->workNextJob($this->queue, $queue ?? $this->id, new WorkerOptions(sleep: 0));
 		}
 	}
 

@@ -73,7 +73,7 @@ abstract class DatabaseTestCase extends ApplicationTestCase
 
 	protected function runNextJob(): void
 	{
-		app('queue.worker')->runNextJob('database', $this->id, new WorkerOptions(sleep: 0));
+		$this->workNextJob('database', $this->id, new WorkerOptions(sleep: 0));
 	}
 
 	/** As another session sees it. */
