@@ -46,7 +46,10 @@ final class ArrayStoreTest extends ApplicationTestCase
 	/** A fence of one process alone would protect nothing there. */
 	public function testNotOutsideOfTests(): void
 	{
+		$run = fn () => (new Fenced('a'))->handle(new \stdClass(), fn () => 'ran');
+		$this->assertSame('ran', $run());
 		$this->app['env'] = 'production';
+		$this->assertThrows($run, LogicException::class, 'its driver is not "redislock"');
 		$this->app->forgetInstance('cache');
 		Cache::clearResolvedInstances();
 		$this->assertSame(ArrayLock::class, Cache::lock('a', 10)::class);

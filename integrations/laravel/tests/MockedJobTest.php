@@ -16,6 +16,7 @@ use Mockery;
 use PHPUnit\Framework\Attributes\DataProvider;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+use RedisLock\Pdo\StaleFenceException;
 
 /** An application's test may mock the queue's job, and expect only the call that WithoutOverlapping makes. */
 final class MockedJobTest extends DatabaseTestCase
@@ -52,6 +53,20 @@ final class MockedJobTest extends DatabaseTestCase
 		$this->assertSame([], array_filter($unexpected, static fn ($problem) => !$problem->dismissed()));
 	}
 
+	#[DataProvider('mocks')]
+	public function testAJobThatSwallowsARejectedWriteFails(string $kind, string $store): void
+	{
+		$this->useDatabase('sqlite');
+		config(['cache.default' => $store]);
+		$job = self::job($fenced = Fenced::writes('a'))->setJob($this->mockJob($kind, RedisJob::class, 0));
+		$work = function ($job): void {
+			$job->handle();
+			$this->database->pdo->exec('UPDATE redislock_fences SET fence = fence + 1 WHERE fence > 0');
+			rescue($job->handle(...), report: false);
+		};
+		$this->assertThrows(fn () => $fenced->handle($job, $work), StaleFenceException::class);
+	}
+
 	public function testWhatAMockExpectsIsStillUsed(): void
 	{
 		$queued = Mockery::mock(RedisJob::class, ['getConnectionName' => 'redis', 'payload' => []]);
@@ -61,6 +76,26 @@ final class MockedJobTest extends DatabaseTestCase
 		Cache::lock('a', 600)->get();
 		$fenced = new Fenced('a');
 		$this->assertNull($fenced->handle(self::job($fenced)->setJob($queued), static fn () => 'ran'));
+	}
+
+	public function testAnErrorOfTheApplicationIsNotTakenForAMissingExpectation(): void
+	{
+		$job = new class {
+			public object $job;
+
+			public function attempts(): int
+			{
+				throw new \BadMethodCallException('a typo');
+			}
+
+			public function release(): void
+			{
+			}
+		};
+		$job->job = new \stdClass();
+		Cache::lock('a', 600)->get();
+		$this->expectExceptionObject(new \BadMethodCallException('a typo'));
+		(new Fenced('a'))->handle($job, static fn () => 'ran');
 	}
 
 	private function mockJob(string $kind, string $class, int $releases): Job
