@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/../include/declared_keys.inc';
+require __DIR__ . '/../include/fault_proxy.inc';
 
 $server = RedisServer::start();
 $client = $server->client('test:', timeout: 30.0);
@@ -50,6 +51,31 @@ foreach (['downgrade', 'upgrade'] as $turn) {
 }
 $lock->release();
 
+// With a chosen owner token, the scripts also use the record of the last downgrade or upgrade.
+foreach ([[null, 0.0], ['import', 0.0], ['import', 90.0]] as [$label, $hold]) {
+	$lock = $client->lock($name = "chosen $label $hold", 60.0, label: $label);
+	$lock->acquire(token: 'web');
+	$monitor->used();
+	$worked = [$lock->downgrade() > 0, $lock->upgrade() > 0, $lock->downgrade() > 0, $lock->renew()];
+	same([true, true, true, true, true], [...$worked, $lock->release(minHold: $hold)], "$name: each call works");
+	same([], $monitor->used()['undeclared'], "$name: every key is declared");
+}
+
+// After a lost upgrade(), the object counts as a reader, and the scripts read the last fencing token too.
+$proxy = FaultProxy::before($server);
+$proxied = new RedisLock\Client($proxy->dsn(), 'test:', timeout: 30.0, retryFor: 0.0);
+foreach ([0.0, 90.0] as $hold) {
+	$lock = $proxied->lock("uncertain $hold", 60.0, label: 'import');
+	$lock->acquire(token: 'web');
+	$lock->downgrade();
+	$proxy->onReply('script', 'cut', times: 0);
+	throws(RedisLock\UncertainException::class, $lock->upgrade(...), "hold $hold: the reply is lost");
+	$proxy->clear();
+	$monitor->used();
+	$seen = [$lock->renew(), $lock->release(minHold: $hold), $monitor->used()['undeclared']];
+	same([true, true, []], $seen, "hold $hold: every key is declared");
+}
+
 // The ACL allows every key but the details.
 $redis = $server->connect();
 $keys = array_map(fn (string $kind) => "~{test:*}:redislock:$kind", ['fence', 'wa*', 'holders', 'queue', 'deadlines']);
@@ -69,4 +95,4 @@ foreach (['lock', 'set', 'reader', 'semaphore'] as $kind) {
 }
 done();
 --EXPECT--
-75 checks passed
+85 checks passed

@@ -40,6 +40,12 @@ wait_until(function () use ($renewing): bool {
 		return true;
 	}
 }, 'automatic renewal notices the successor');
+$lost = throws(RedisLock\LostException::class, fn () => $renewing->guard(fn () => null), 'guard() after the loss');
+check(!str_contains($lost->getMessage(), 'expired'), 'it is not called an expiry', message: $lost->getMessage());
+$writer = $direct->lock('forced', 600.0);
+$writer->acquire();
+$lose = fn () => [$direct->forceRelease('forced'), $writer->renew()];
+throws(RedisLock\LostException::class, fn () => $writer->guard($lose), 'nor is a forced release', 'was lost before');
 
 // After a lost command or reply the object counts as a reader, whatever it holds.
 $proxy = FaultProxy::before($server);
@@ -69,4 +75,4 @@ foreach (['upgrade', 'downgrade'] as $turn) {
 }
 done();
 --EXPECT--
-98 checks passed
+101 checks passed

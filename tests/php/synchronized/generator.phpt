@@ -16,6 +16,7 @@ $calls = [
 	'$client->locks(["a", "b"])->synchronized($generator)' => 1,
 	'$held->guard($generator)' => 1,
 	'$client->lock("a")->synchronized(fn () => [...$generator()])' => 0,
+	'$client->lock("a")->synchronized(fn () => new ArrayIterator([7]))' => 0,
 ];
 $server = RedisServer::start();
 foreach ($calls as $call => $lines) {
@@ -31,6 +32,11 @@ foreach ($calls as $call => $lines) {
 	same($lines, substr_count(file_get_contents($log), 'returned a generator'), "$call: the log");
 	unlink($log);
 }
+
+$worker = new Worker(<<<'PHP'
+	tell([...(new RedisLock\Client($argument, timeout: 10.0))->lock('a')->synchronized(fn () => yield 7)]);
+	PHP, $server->dsn(), ['disable_functions' => 'error_log', 'error_log' => '/dev/null']);
+same([7], $worker->hear(), 'on a host that has disabled error_log()');
 done();
 --EXPECT--
-12 checks passed
+15 checks passed

@@ -24,7 +24,8 @@ mkdir("$server->dir/vendor/composer", recursive: true);
 
 $install([7, ['name' => 'redislock/pdo', 'version' => []]]);
 $expect($doctor($server->dir), $own, false, 'invalid entries');
-foreach (["$version-p20270131120000" => false, 'dev-main' => false, '1.4.0' => true] as $package => $differ) {
+$packages = ["$version-p20270131120000" => false, 'dev-main' => false, '1.4.0' => true, 'v1.4.0' => true];
+foreach ($packages as $package => $differ) {
 	$install([['name' => 'redislock/pdo', 'version' => $package]]);
 	$expect($doctor($server->dir), "$own, redislock/pdo $package", $differ, $package);
 }
@@ -35,6 +36,16 @@ $class = dirname($program, 2) . '/tool/Application.php';
 file_put_contents($class, str_replace("'$version'", "'1.99.0'", file_get_contents($class)));
 putenv("REDISLOCK_TOOL=$program");
 $expect($doctor('/'), "extension $version, CLI 1.99.0, redislock/pdo $version", true, 'a newer CLI, from elsewhere');
+
+mkdir("$server->dir/other/vendor/composer", recursive: true);
+$other = ['packages' => [['name' => 'redislock/pdo', 'version' => '1.0.0']]];
+file_put_contents("$server->dir/other/vendor/composer/installed.json", json_encode($other));
+$versions = "extension $version, CLI 1.99.0, redislock/pdo $version";
+$expect($doctor("$server->dir/other"), $versions, true, 'from another application');
+mkdir("$server->dir/vendor/bin");
+file_put_contents("$server->dir/vendor/bin/redislock", '<?php include ' . var_export($program, true) . ';');
+putenv("REDISLOCK_TOOL=$server->dir/vendor/bin/redislock");
+$expect($doctor('/'), $versions, true, 'through vendor/bin');
 done();
 --EXPECT--
-10 checks passed
+16 checks passed
