@@ -69,7 +69,7 @@ static void turn(zval *this, zval *return_value, bool shared)
 	if (lock == NULL) {
 		return;
 	}
-	/* From upgrade(), null promises that we still read: a caller that retries on it would never stop. */
+	/* upgrade() throws for a known loss, because a caller that takes its null for other readers would retry forever. */
 	if (shared && is_lost(lock)) {
 		ZVAL_NULL(return_value);
 	} else if (!rl_lock_is_held(&lock->core, lock->client) || (lock->core.keys.weight > 0) == shared) {
