@@ -111,7 +111,7 @@ final class SessionLock
 			return $this->renew($this->lock);
 		} catch (FailureException $failure) {
 			// An UncertainException would suggest that the session may have been saved.
-			$message = "The session was not saved: its lock could not be checked: {$failure->getMessage()}";
+			$message = "The session was not saved: its lock could not be checked: " . self::reason($failure);
 			$this->tolerate($this->failOpen ? $failure : new ConnectionException($message, 0, $failure));
 			return true;
 		}
@@ -247,7 +247,13 @@ final class SessionLock
 		}
 		$this->isBypassed = true;
 		// Not a warning: an error handler could turn that into the exception that the user has opted out of.
-		error_log("redislock/session: the request continues without a session lock: {$failure->getMessage()}");
+		error_log('redislock/session: the request continues without a session lock: ' . self::reason($failure));
+	}
+
+	/** The message may quote a server or a setting, and must not add lines or terminal escapes to a log. */
+	private static function reason(FailureException $failure): string
+	{
+		return (string) preg_replace('/[\x00-\x1f\x7f]/', '?', $failure->getMessage());
 	}
 
 	private static function releaseOnPolyfill(?Mutex $lock): void

@@ -89,6 +89,17 @@ wait_until(fn () => !$client->inspect(session_lock($id))['held'], 'its exception
 contains('the disk is full', $finish()->body, 'and reaches the page');
 $site->errors();
 
+// A subclass of SessionHandler with a store of its own.
+$id = $site->get('chosenbythevisitor0123456789', 'add', ['own' => 1])->cookie;
+check(!in_array($id, [null, 'chosenbythevisitor0123456789'], true), 'a subclass rejects an id that nobody has issued');
+$reply = $site->get($id, 'add', ['own' => 1]);
+same(['2', null], [$reply->body, $reply->cookie], 'and keeps a known one');
+$reply = $site->get($id, 'add', ['own' => 1, 'broken' => 1]);
+$message = 'RuntimeException: The session did not start: SessionHandler@anonymous cannot read it';
+same([$message, null], [$reply->body, $reply->cookie], 'its failure is a readable exception, and logs nobody out');
+$log = $site->errors();
+check(str_contains($log, 'Stack trace') && !str_contains($log, (string) $id), 'and its trace has no id', $log);
+
 // Empty sessions in strict mode.
 foreach (['phpredis' => $site, 'files' => $files] as $name => $each) {
 	same(null, $each->get($empty = $each->get(null, '')->cookie, '')->cookie, "$name: an empty session keeps its id");

@@ -25,4 +25,12 @@ wait_for_waiter($server, $id);
 $finish();
 $reply = $site->reply($waiter);
 same(['2', null, '0'], [$reply->body, $reply->cookie, $site->get($id, '')->body], 'a request waits behind a login');
+
+// Unlike the extension, phpredis and Predis pass control characters on.
+$nowhere = ['redislock.servers' => "unix://$server->dir/no\e[2Jbody"];
+$site = new Site('plain', $nowhere + phpredis_on($server), ['options' => '{"failOpen": true}'], workers: 1);
+$id = $site->visit();
+$log = $site->errors();
+contains('no?[2Jbody', $log, 'the log has the cause of an outage');
+check(!str_contains($log, "\e") && !str_contains($log, $id), 'without an escape or the session id', log: $log);
 finish();

@@ -36,12 +36,38 @@ final class Recorder extends SessionHandler implements SessionUpdateTimestampHan
 	}
 }
 
+/** A subclass that stores the sessions itself. Since PHP 8.6 it inherits a validateId() that accepts every id. */
+function own_storage(): SessionHandler
+{
+	return new class extends SessionHandler {
+		public function open(string $path, string $name): bool
+		{
+			return true;
+		}
+
+		public function close(): bool
+		{
+			return true;
+		}
+
+		public function read(string $id): string|false
+		{
+			return isset($_GET['broken']) ? false : (string) @file_get_contents(getenv('SITE') . "/own_$id");
+		}
+
+		public function write(string $id, string $data): bool
+		{
+			return file_put_contents(getenv('SITE') . "/own_$id", $data) !== false;
+		}
+	};
+}
+
 foreach ($_GET['ini'] ?? [] as $name => $value) {
 	ini_set($name, $value);
 }
 try {
 	$options = json_decode($_GET['options'] ?? '{}', true) + ['ttl' => 60.0, 'wait' => 100.0];
-	$inner = isset($_GET['recorder']) ? new Recorder() : new SessionHandler();
+	$inner = isset($_GET['recorder']) ? new Recorder() : (isset($_GET['own']) ? own_storage() : new SessionHandler());
 	if (!isset($_GET['unlocked'])) {
 		$handler = isset($_GET['defaults']) ? new LockingHandler() : new LockingHandler($inner, ...$options);
 		session_set_save_handler($handler);
