@@ -29,6 +29,12 @@ final class RespError extends \RuntimeException
 			|| (bool) preg_match('/ACL failure|can.t run this command|has no permissions/i', $this->getMessage());
 	}
 
+	/** Valkey 9.1 can limit a user to some databases, and this is not one of them. */
+	public function isDatabaseForbidden(): bool
+	{
+		return $this->word === 'NOPERM' && str_contains($this->getMessage(), 'permissions to access database');
+	}
+
 	/** The server has the command, but no script may call it. */
 	public function isForbiddenInScripts(): bool
 	{
