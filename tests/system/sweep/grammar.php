@@ -55,6 +55,14 @@ const SIMPLE = [
 	'recent' => PHP_VERSION_ID < 80500 ? ['<value>'] : [
 		'(<text> |> \ucfirst(...) |> $this->id(...))', 'clone($o, ["p" => <value>])',
 	],
+	// Partial function application, since PHP 8.6. PHP compiles array_map() with such a callback into a loop.
+	'partial' => [
+		'$this->id(<value>, ?)(<value>)', '$o->id(?, <value>, ...)(<value>, <value>)', '\trim(?, <text>)(<text>)',
+		'$this->id(y: <value>, x: ?)(<value>)', '$o->magic(<value>, ?)(<value>)', 'self::magic(?)(<value>)',
+		'$this->id(<value>, ...)', '(<text> |> \str_replace(<text>, <text>, ?) |> $this->id(?, <value>))',
+		'\array_map($this->id(?, <value>), <array>)', '\array_map(\trim(?, <text>), $l)',
+		'\array_map(\ucfirst(...), $l)', '$this->typed(?)(<text>)',
+	],
 	'hooks' => PHP_VERSION_ID < 80400 ? [';'] : [
 		'{ get => flip() ? $this->obj() : self::str(); set { $this->id($value); } }',
 	],
@@ -73,6 +81,7 @@ const NESTED = [
 		'(function () use ($o, $n, $s, $l, $c, $k, &$a) { static $z = 0; <statement> return <value>; })()',
 		'assert(<test> || $s)', '(fn () => <value>)->__invoke()', '<fiber>', '<suspend>',
 		'\class_exists(\ucfirst("missing"))', '\trigger_error(<text>)',
+		...(PHP_VERSION_ID < 80600 ? [] : ['<partial>', '<partial>', '<partial>', '<partial>']),
 	],
 	'test' => [
 		'(<test> && <test>)', '(<test> || <test>)', '(<value> === <value>)', '!(<value>)', '(<value> instanceof Box)',
