@@ -18,11 +18,13 @@ final class WallClock
 {
 	private readonly string $folder;
 
-	public function __construct(float $seconds = 0.0)
+	/** @param bool $allClocks also move the clocks that measure how much time has passed */
+	public function __construct(float $seconds = 0.0, bool $allClocks = false)
 	{
 		$this->folder = rtrim(sys_get_temp_dir(), '/') . '/redislock-' . getmypid() . '-' . bin2hex(random_bytes(4));
 		mkdir($this->folder, 0700);
 		$source = escapeshellarg(__DIR__ . '/../include/shift.c');
+		$source .= $allClocks ? ' -DSHIFT_ALL_CLOCKS' : '';
 		// Not with what is preloaded into the test.
 		exec('env -u LD_PRELOAD ' . c_compiler() . " -O2 -Wall -Wextra -fPIC -shared -o $this->folder/shift.so $source -ldl 2>&1", $output, $status);
 		$status === 0 || throw new RuntimeException("shift.c does not compile:\n" . implode("\n", $output));

@@ -132,6 +132,12 @@ final class Worker
 		return stream_select($read, $write, $except, 0) === 1;
 	}
 
+	/** @return resource what hear() reads, for a test that waits for other streams too */
+	public function output()
+	{
+		return $this->pipes[1];
+	}
+
 	/** Asks and waits for the answer. */
 	public function ask(mixed $value): mixed
 	{

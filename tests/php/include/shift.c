@@ -2,6 +2,7 @@
  * Preloaded into a process: moves its wall clock by the number of microseconds, an int64_t, in the file that
  * CLOCK_SHIFT_FILE names, while it runs. libfaketime cannot do that; it hangs redis-server. The clocks that only measure
  * how much time has passed stay as they are, as they do when somebody sets the date.
+ * Compiled with -DSHIFT_ALL_CLOCKS, it moves those too, as if that time had passed.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -13,6 +14,10 @@
 #include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
+
+#ifndef SHIFT_ALL_CLOCKS
+# define SHIFT_ALL_CLOCKS 0
+#endif
 
 /* PHP loads extensions with RTLD_DEEPBIND, so they would find the C library's clocks first. */
 void *dlopen(const char *file, int mode)
@@ -45,7 +50,7 @@ int clock_gettime(clockid_t id, struct timespec *time)
 {
 	int result = (int) syscall(SYS_clock_gettime, id, time);
 
-	if (result == 0 && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
+	if (result == 0 && (SHIFT_ALL_CLOCKS || id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
 		int64_t moved = (int64_t) time->tv_sec * 1000000 + time->tv_nsec / 1000 + shift();
 
 		time->tv_nsec = moved % 1000000 * 1000 + time->tv_nsec % 1000;

@@ -20,6 +20,5 @@ foreach ([$file, '/dev/zero'] as $path) {
 }
 unlink($file);
 done();
-?>
 --EXPECT--
 3 checks passed
