@@ -93,7 +93,11 @@ final class Kernel extends BaseKernel
 				'memory' => 'in-memory://',
 				'php' => ['dsn' => 'doctrine://default'] + $polling,
 				'json' => ['dsn' => '%env(WAKE_TRANSPORT_DSN)%', 'serializer' => 'json'] + $polling,
-				'listening' => 'doctrine://default?table_name=tasks&queue_name=listening&check_delayed_interval=900000',
+				// Since Messenger 8.1, consume() would otherwise wait for a minute whenever the queue is empty.
+				'listening' => 'doctrine://default?table_name=tasks&queue_name=listening&check_delayed_interval=900000'
+					. '&get_notify_timeout=0',
+				'defaults' => 'doctrine://default?table_name=tasks&queue_name=defaults',
+				'hasty' => 'doctrine://default?table_name=tasks&queue_name=hasty&check_delayed_interval=200',
 				'unused' => 'doctrine://default?table_name=not_created_yet',
 			]],
 		]);
