@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Messenger;
 use LogicException;
 use RedisLock;
 use RedisLock\Worker\Capabilities;
+use RedisLock\Worker\Printable;
 
 /**
  * The lock that one message needs.
@@ -40,7 +41,7 @@ final class Requirement
 		if (!($ttl >= RedisLock::MIN_TTL && $ttl <= RedisLock::MAX_TTL)) {
 			throw new LogicException(sprintf(
 				'The TTL of the lock "%s" is %s, but it must be %s to %d seconds.',
-				$name,
+				Printable::text($name),
 				$ttl,
 				RedisLock::MIN_TTL,
 				RedisLock::MAX_TTL,
@@ -49,20 +50,26 @@ final class Requirement
 		if (!($renewFor === 0.0 || $renewFor >= $ttl && $renewFor <= RedisLock::MAX_TTL)) {
 			throw new LogicException(sprintf(
 				'The renewFor option of the lock "%s" is %s, but it must be 0, or between the TTL and %d seconds.',
-				$name,
+				Printable::text($name),
 				$renewFor,
 				RedisLock::MAX_TTL,
 			));
 		}
 		if (!($minHold >= 0.0 && $minHold <= RedisLock::MAX_TTL)) {
-			throw new LogicException(
-				sprintf('The minHold option of the lock "%s" is %s, but it must be 0 to %d seconds.', $name, var_export($minHold, true), RedisLock::MAX_TTL),
-			);
+			throw new LogicException(sprintf(
+				'The minHold option of the lock "%s" is %s, but it must be 0 to %d seconds.',
+				Printable::text($name),
+				var_export($minHold, true),
+				RedisLock::MAX_TTL,
+			));
 		}
 		if (!($wait >= 0.0 && $wait <= RedisLock::MAX_WAIT)) {
-			throw new LogicException(
-				sprintf('The wait option of the lock "%s" is %s, but it must be 0 to %d seconds.', $name, $wait, RedisLock::MAX_WAIT),
-			);
+			throw new LogicException(sprintf(
+				'The wait option of the lock "%s" is %s, but it must be 0 to %d seconds.',
+				Printable::text($name),
+				$wait,
+				RedisLock::MAX_WAIT,
+			));
 		}
 	}
 

@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger;
 
 use Psr\Log\LoggerInterface;
+use RedisLock\Worker\Printable;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Event\AbstractWorkerMessageEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
@@ -55,7 +56,7 @@ final class WorkerRetirement implements EventSubscriberInterface
 		$this->retired = true;
 		$this->worker?->stop();
 		$this->logger?->error('The worker exits: a handler lost lock "{lock}" and had to be interrupted.', [
-			'lock' => $lock,
+			'lock' => Printable::text($lock),
 		]);
 	}
 
