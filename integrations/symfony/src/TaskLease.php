@@ -6,6 +6,7 @@ namespace RedisLock\Symfony;
 use RedisLock\LockProvider;
 use RedisLock\Mutex;
 use RedisLock\MutexFactory;
+use RedisLock\Worker\Report;
 use Symfony\Component\Scheduler\Generator\Checkpoint;
 
 /**
@@ -45,6 +46,14 @@ final class TaskLease
 			$file = $frame['file'] ?? '';
 		}
 		return null;
+	}
+
+	public static function ignored(bool $isMigrating): Report
+	{
+		[$store, $remedy] = $isMigrating
+			? ['the migrate_from store', 'It applies as soon as you remove migrate_from.']
+			: ['the polyfill', 'Install the extension, or remove the setting.'];
+		return new Report('setting-ignored', "task_lease is ignored: $store cannot renew in the background", $remedy);
 	}
 
 	/** A lock that lasts $ttl seconds if this process does. */

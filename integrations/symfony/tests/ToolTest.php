@@ -39,6 +39,25 @@ final class ToolTest extends TestCase
 		$this->assertMatchesRegularExpression('~^versions extension .*, redislock/pdo \S~m', $report);
 	}
 
+	public function testOnlyDoctorGetsTheApplicationsTimeout(): void
+	{
+		$doctor = function (array $settings): string {
+			$this->app->stop();
+			$this->app = new App(Redis::shared(), ['redislock' => $settings + ['dsn' => '%env(REDISLOCK_DSN)%']]);
+			try {
+				return $this->app->console('redislock', 'doctor', '--json', "--path=$this->folder");
+			} catch (\RuntimeException $failure) {
+				return $failure->getMessage();
+			}
+		};
+		$this->assertStringContainsString('timeout (40 s) is not shorter', $doctor(['timeout' => 40]));
+		$environment = $this->app->console('redislock', 'run', 'doctor', 'env');
+		$this->assertStringNotContainsString('REDISLOCK_TIMEOUTS', $environment);
+		$report = $doctor(['timeout' => 40, 'messenger' => ['ttl' => 600], 'dsn' => '%env(REDISLOCK_DSN)%?max_wait=2']);
+		$this->assertStringContainsString('"setting-ignored"', $report);
+		$this->assertStringNotContainsString('"timeout-lease"', $report);
+	}
+
 	public function testHelpDescribesTheCommandThatWasNamed(): void
 	{
 		$this->assertStringContainsString('--waiting', $this->app->console('redislock', 'ls', '--help'));
