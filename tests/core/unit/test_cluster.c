@@ -295,6 +295,18 @@ static void a_lock_counts_when_a_replica_has_it(void **state)
 	assert_int_equal(wire_joined_waits, 2);
 }
 
+static int begin_cluster_with_two_replicas(void **state)
+{
+	return begin_in(state, world_begin_cluster(2));
+}
+
+static void a_wait_for_two_replicas_is_also_sent_with_its_script(void **state)
+{
+	/* The master has only one. */
+	assert_int_not_equal(acquire(*state, 0), RL_OK);
+	assert_true(wire_joined_waits > 0);
+}
+
 static void a_lock_that_no_replica_has_is_given_back(void **state)
 {
 	fixture *f = *state;
@@ -604,6 +616,8 @@ int main(void)
 		TEST(a_waiter_moves_with_the_lock),
 		TEST(a_release_that_is_turned_away_is_sent_again),
 		TEST_WITH_REPLICAS(a_lock_counts_when_a_replica_has_it),
+		cmocka_unit_test_setup_teardown(a_wait_for_two_replicas_is_also_sent_with_its_script,
+			begin_cluster_with_two_replicas, end),
 		TEST_WITH_REPLICAS(a_lock_that_no_replica_has_is_given_back),
 		TEST_WITH_REPLICAS(a_redirection_does_not_wait_for_replicas),
 		TEST_WITH_REPLICAS(a_master_that_hangs_while_it_waits_for_replicas_is_spared),

@@ -1,6 +1,43 @@
 /* A forked child owns nothing of its parent's, says nothing on its parent's connections, and goes on by itself. */
 #include "fixture.h"
 
+#include "rl_admin.h"
+#include "rl_pool.h"
+#include "rl_quorum.h"
+
+#include <malloc.h>
+
+void *__real_calloc(size_t count, size_t size);
+void __real_free(void *memory);
+void *__wrap_calloc(size_t count, size_t size);
+void __wrap_free(void *memory);
+
+/* The sanitizer never reuses an address soon. So the next connection gets the address of this one once it is freed. */
+static rl_connection *watched;
+static enum { OF_PARENT, FREED, OF_CHILD, FREED_AGAIN } stage;
+
+void *__wrap_calloc(size_t count, size_t size)
+{
+	if (watched != NULL && stage == FREED && count * size == malloc_usable_size(watched)) {
+		stage = OF_CHILD;
+		return memset(watched, 0, count * size);
+	}
+	return __real_calloc(count, size);
+}
+
+void __wrap_free(void *memory)
+{
+	if (watched != NULL && memory == watched) {
+		if (stage == OF_PARENT) {
+			stage = FREED;
+			return;
+		}
+		stage = FREED_AGAIN;
+		watched = NULL;
+	}
+	__real_free(memory);
+}
+
 static void a_child_holds_nothing(void **state)
 {
 	fixture *f = *state;
@@ -167,6 +204,93 @@ static void a_child_that_throws_ends_the_call(void **state)
 	}
 }
 
+static void use_another_lock(process *process)
+{
+	rl_error error;
+	rl_lock other;
+
+	rl_lock_init(&other, process->client.prefix, rl_slice_text("other"), 30000, &error);
+	assert_int_equal(rl_lock_acquire(&other, &process->client, 0, NULL, &error), RL_OK);
+	assert_int_equal(rl_lock_release(&other, &process->client, &error), RL_OK);
+	rl_lock_free(&other);
+	assert_int_equal(stage, OF_CHILD);
+}
+
+/* The call must close the child's copy of its connection, but not one that the handler has opened at that address. */
+static void fork_during(fixture *f, int script, world_plan plan, bool (*call)(fixture *f))
+{
+	rl_pool *pool = f->client->runtime->connections;
+
+	for (int uses_lock = 0; uses_lock <= 1; uses_lock++) {
+		assert_int_equal(acquire(f, 0), RL_OK);
+		assert_int_equal(release(f), RL_OK);
+		world_pass(1 * S);
+		watched = uses_lock ? rl_pool_idle(pool, f->client->endpoint) : NULL;
+		stage = OF_PARENT;
+		for (int i = 0; i == 0 || i < f->client->node_count; i++) {
+			world_next(script, plan);
+		}
+		f->process->handler = uses_lock ? use_another_lock : NULL;
+		world_signal(50 * MS, FORKS_AND_THROWS);
+		assert_false(call(f));
+		if (uses_lock) {
+			assert_int_equal(stage, OF_CHILD);
+		} else {
+			assert_int_equal(rl_pool_count(pool), 0);
+		}
+	}
+}
+
+static bool try_acquire(fixture *f)
+{
+	return acquire(f, 0) == RL_OK;
+}
+
+static void ignore_reply(void *context, const rl_reply *reply, const rl_endpoint *server)
+{
+	(void) context;
+	(void) reply;
+	(void) server;
+}
+
+static bool try_ping(fixture *f)
+{
+	rl_command ping;
+	const rl_admin_pipeline pipeline = {.commands = &ping, .count = 1, .on_reply = ignore_reply};
+
+	rl_command_init_plain(&ping, "PING");
+	return rl_admin_send(f->client, f->client->endpoint, &pipeline, &f->error);
+}
+
+static void an_unsent_command_spares_the_connection_of_the_child(void **state)
+{
+	fork_during(*state, ANY, (world_plan) {.fate = STUCK}, try_acquire);
+}
+
+static void an_unanswered_command_spares_the_connection_of_the_child(void **state)
+{
+	fork_during(*state, ANY, (world_plan) {.travel_us = SIM_NEVER}, try_acquire);
+}
+
+static void a_command_of_the_tool_spares_the_connection_of_the_child(void **state)
+{
+	fork_during(*state, PLAIN, (world_plan) {.travel_us = SIM_NEVER, .reply = "+PONG\r\n"}, try_ping);
+}
+
+static int begin_quorum(void **state)
+{
+	fixture *f;
+
+	begin_with(state, 3);
+	f = *state;
+	return rl_quorum_initialize(f->client, &f->error) != RL_OK;
+}
+
+static void a_round_spares_the_connection_of_the_child(void **state)
+{
+	fork_during(*state, RL_SCRIPT_QUORUM_ACQUIRE, (world_plan) {.travel_us = SIM_NEVER}, try_acquire);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -181,6 +305,10 @@ int main(void)
 		TEST(a_fork_during_the_last_try),
 		TEST(a_fork_between_the_wake_up_and_the_claim),
 		TEST(a_child_that_throws_ends_the_call),
+		TEST(an_unsent_command_spares_the_connection_of_the_child),
+		TEST(an_unanswered_command_spares_the_connection_of_the_child),
+		TEST(a_command_of_the_tool_spares_the_connection_of_the_child),
+		cmocka_unit_test_setup_teardown(a_round_spares_the_connection_of_the_child, begin_quorum, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
