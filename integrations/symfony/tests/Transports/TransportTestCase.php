@@ -16,6 +16,7 @@ use RedisLock\Symfony\Tests\Fence\Shop;
 use RuntimeException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+use Symfony\Component\Messenger\EventListener\ResetServicesListener;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 use Symfony\Component\Messenger\Worker;
@@ -179,6 +180,9 @@ abstract class TransportTestCase extends FenceTestCase
 		$events = $this->app->service('event_dispatcher');
 		$end = time() + 60;
 		$stop = static fn (WorkerRunningEvent $event) => ($until() || time() > $end) && $event->getWorker()->stop();
+		// Between messages, messenger:consume resets the services too.
+		$reset = new ResetServicesListener($this->app->service('services_resetter'));
+		$events->addSubscriber($reset);
 		$events->addListener(WorkerRunningEvent::class, $stop);
 		$receivers = [$transport => $this->app->service("messenger.transport.$transport")];
 		// A worker that stops processes its batches, and may queue their retries.
@@ -187,6 +191,7 @@ abstract class TransportTestCase extends FenceTestCase
 				->run(['sleep' => 20_000] + $this->workerOptions($transport));
 		}
 		$events->removeListener(WorkerRunningEvent::class, $stop);
+		$events->removeSubscriber($reset);
 		$this->assertTrue($until(), 'a message is lost');
 	}
 

@@ -62,7 +62,11 @@ final class Kernel extends BaseKernel
 	public function consume(string $from = 'php', int $limit = 100): int
 	{
 		$received = 0;
-		$stop = static function (WorkerRunningEvent $event) use (&$received, $limit): void {
+		$stop = function (WorkerRunningEvent $event) use (&$received, $from, $limit): void {
+			// Between messages, messenger:consume resets the services too. That would empty an in-memory transport.
+			if ($from !== 'memory') {
+				$this->service('services_resetter')->reset();
+			}
 			if ($event->isWorkerIdle() || ++$received === $limit) {
 				$event->getWorker()->stop();
 			}
