@@ -452,7 +452,7 @@ final class FencedTest extends QueueTestCase
 	{
 		Cache::lock('a', 1000)->get();
 		$delays = [];
-		foreach ([1, 2, 3, 4, 5, 50, 5000] as $attempt) {
+		foreach ([...range(1, 20), 50, 5000] as $attempt) {
 			$job = new class ($attempt) {
 				public ?int $delay = null;
 
@@ -480,6 +480,7 @@ final class FencedTest extends QueueTestCase
 			$this->assertGreaterThanOrEqual($most / 2, $delays[$attempt]);
 			$this->assertLessThanOrEqual($most, $delays[$attempt]);
 		}
+		$this->assertGreaterThan(1, count(array_unique(array_slice($delays, 4))), 'jobs do not all return together');
 	}
 
 	public function testWrongUse(): void

@@ -5,6 +5,7 @@ namespace RedisLock\Laravel\Tests;
 
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Queue\Queueable;
+use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\DB;
 use RedisLock\Laravel\Fenced;
@@ -83,6 +84,8 @@ final class OnceDirectCallTest extends DatabaseTestCase
 			static fn () => $service->run(self::job()),
 			static fn () => Bus::dispatchNow(self::job()),
 			static fn () => Bus::dispatch($notQueued),
+			// A job that a queue has delivered has already been through its middleware.
+			static fn () => self::job()->setJob(new SyncJob(app(), '{}', 'sync', 'sync'))->handle(),
 			fn () => $this->callerIn('routes')(self::job()),
 		];
 		foreach ($calls as $call) {

@@ -85,6 +85,29 @@ final class TenantJobTest extends ContendedQueueTestCase
 		$this->assertNothingLeft();
 	}
 
+	public function testAfterAWaitItStaysParkedIfTheLockIsTakenAgain(): void
+	{
+		$this->useQueue('database');
+		$job = $this->report(Fenced::writes('a')->fenceWrites(false)->releaseAfter(600, 600));
+		array_unshift(ScriptedJob::$scripts[$job->script][1], function ($job, $next) {
+			$next($job);
+			$this->assertTrue(Cache::lock('a', 600)->get());
+		});
+		dispatch($job);
+		$this->runJobs();
+		$this->assertSame([0, 0], [$this->runs, $this->refusals()]);
+		$this->assertGreaterThan(now()->timestamp, DB::table('jobs')->sole()->available_at);
+	}
+
+	public function testAJobThatIsNotParkedReturnsBehindTheBacklog(): void
+	{
+		$this->useQueue('database');
+		dispatch($this->report(self::lock()));
+		dispatch(new PlainJob('backlog'));
+		$this->runJobs(2);
+		$this->assertSame([0, ['backlog']], [$this->runs, $this->jobsThatSaid()]);
+	}
+
 	public function testWithoutInteractsWithQueue(): void
 	{
 		dispatch(new BareTenantJob(CarriedTenant::find(1), $this->report(self::lock())->script));
