@@ -67,8 +67,13 @@ final class IdCommandTest extends TestCase
 	{
 		$message = static fn (string $id): string => Unfinished::AfterCommit->exception($id)->getMessage();
 		$this->assertStringMatchesFormat('%swrites are committed%s redislock:once fee:3 --resolve', $message('fee:3'));
-		foreach (['a b', '$HOME', '--forget', "a\n", "'"] as $id) {
-			$this->assertMatchesRegularExpression("/redislock:once --resolve -- ('[^'\n]+'|ID \(.*)$/", $message($id));
+		$this->assertStringContainsString('redislock:once fee:3 --forget', $message('fee:3'));
+		foreach (['a b', '$HOME', '--forget', 'é'] as $id) {
+			$this->assertStringContainsString("redislock:once --forget -- '$id'", $message($id));
+			$this->assertStringEndsWith("redislock:once --resolve -- '$id'", $message($id));
+		}
+		foreach (["a\n", "a\nb", "'", '"', '\\', '{a}', '<info>', "\e", "\u{202e}", "\xff"] as $id) {
+			$this->assertMatchesRegularExpression('/redislock:once --resolve -- ID \(.*$/', $message($id));
 		}
 		$this->assertStringContainsString('"é\u001b\u007f\u009b\u202e\n"', $message("é\e\x7f\u{9b}\u{202e}\n"));
 	}

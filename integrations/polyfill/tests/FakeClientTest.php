@@ -191,6 +191,24 @@ final class FakeClientTest extends TestCase
 		$this->assertStringContainsString('the lock was lost before the callback returned', $lost->getMessage());
 	}
 
+	public function testGuardTellsAnExpiryFromALoss(): void
+	{
+		$lock = $this->client('fake')->lock('a', 1.0);
+		$lock->acquire();
+		$lost = $this->assertThrows(LostException::class, fn () => $lock->guard(fn () => $this->pass(2.0)));
+		$this->assertStringContainsString('its lease expired before the callback returned', $lost->getMessage());
+		$lost = $this->assertThrows(LostException::class, fn () => $lock->guard(fn () => null));
+		$this->assertStringContainsString('its lease had expired before guard() was called', $lost->getMessage());
+
+		$lock = $this->fake->lock('b', 30.0, renewFor: 600.0);
+		$lock->acquire();
+		$this->fake->forceRelease('b');
+		$this->pass(15.0);
+		$this->assertThrows(LostException::class, $lock->assertHeld(...));
+		$lost = $this->assertThrows(LostException::class, fn () => $lock->guard(fn () => null));
+		$this->assertStringContainsString('the lock was lost before guard() was called', $lost->getMessage());
+	}
+
 	public function testAnOutageIsNotBackdated(): void
 	{
 		$now = new \DateTime();

@@ -9,6 +9,9 @@ use PHPUnit\Framework\TestCase;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Symfony\ToolCommand;
+use Symfony\Component\Console\Input\ArgvInput;
+use Symfony\Component\Console\Output\NullOutput;
 
 /** How `bin/console redislock` runs the CLI. */
 #[Group('with-the-extension')]
@@ -70,6 +73,24 @@ final class ToolTest extends TestCase
 		file_put_contents("$this->folder/warning.ini", $settings);
 		$this->assertSame("data\n", $this->app->console('redislock', 'run', 'warning', 'echo', 'data'));
 		$this->assertStringContainsString('missing', (string) file_get_contents("$this->folder/log"));
+	}
+
+	/** If the command called exit() here, the status of the job would end PHPUnit with a failure. */
+	public function testCodeThatCallsTheCommandGetsControlBack(): void
+	{
+		// The source of this input has been deleted, like that of a StringInput in a deleted release.
+		$file = "$this->folder/input.php";
+		file_put_contents($file, '<?php return new class extends ' . ArgvInput::class . ' {};');
+		[$original, $_SERVER['argv']] = [$_SERVER['argv'], ['redislock', 'run', 'back', '--', 'sh', '-c', 'exit 7']];
+		try {
+			$inputs = [new ArgvInput(), require $file];
+			unlink($file);
+			foreach ($inputs as $input) {
+				$this->assertSame(7, (new ToolCommand($this->app->redis->dsn, null))->run($input, new NullOutput()));
+			}
+		} finally {
+			$_SERVER['argv'] = $original;
+		}
 	}
 
 	public function testRunSurvivesTheDeletionOfItsRelease(): void

@@ -26,6 +26,15 @@ same(true, $reader->renew(), 'a reader keeps its lock if a moving slot or an evi
 same([true, true], [$other->release(), $reader->upgrade() > 0], 'it upgrades when it is alone');
 same([true, true], [$other->attach($reader->detach()) > 0, $other->release()], 'and hands the lock on');
 
+foreach ([0.0, 60.0] as $hold) {
+	[$first, $later] = [$direct->lock("joined $hold", 60.0), $direct->lock("joined $hold", 60.0)];
+	$first->acquire(token: 'web');
+	$first->downgrade();
+	$later->acquireRead();
+	$seen = [$first->release(minHold: $hold), $later->release(), $direct->inspect("joined $hold")['held']];
+	same([true, true, $hold > 0], $seen, "hold $hold: a reader releases although a later one has joined it");
+}
+
 $renewing = $direct->lock('renewing', 3.0, renewFor: 600.0);
 $renewing->acquire(token: 'web');
 $renewing->downgrade();
@@ -46,6 +55,14 @@ $writer = $direct->lock('forced', 600.0);
 $writer->acquire();
 $lose = fn () => [$direct->forceRelease('forced'), $writer->renew()];
 throws(RedisLock\LostException::class, fn () => $writer->guard($lose), 'nor is a forced release', 'was lost before');
+
+// The permit has expired in Redis, but another reader keeps the lock's keys alive.
+[$late, $other] = [$direct->lock('expired', 600.0), $direct->lock('expired', 600.0)];
+$late->acquire(token: 'web');
+$late->downgrade();
+$other->acquireRead();
+$server->connect()->must('ZADD', side_key(lock_key('expired'), 'holders'), 1, 'web');
+same([false, true], [$late->renew(), $other->release()], 'an expired permit is not renewed');
 
 // After a lost command or reply the object counts as a reader, whatever it holds.
 $proxy = FaultProxy::before($server);
@@ -73,6 +90,13 @@ foreach (['upgrade', 'downgrade'] as $turn) {
 		}
 	}
 }
+
+$reader = $direct->lock('demoted', 600.0, autoRelease: false);
+$reader->acquireRead();
+$direct->forceRelease('demoted');
+$silentMaster = stream_socket_server('tcp://127.0.0.1:0');
+$server->connect()->must('REPLICAOF', ...explode(':', stream_socket_get_name($silentMaster, false)));
+throws(RedisLock\ServerException::class, $reader->renew(...), 'a replica does not decide about a permit', 'READONLY');
 done();
 --EXPECT--
-101 checks passed
+105 checks passed

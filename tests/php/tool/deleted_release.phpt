@@ -15,6 +15,8 @@ putenv('REDISLOCK_TOOL=' . copy_tool($release));
 $environment = ['REDISLOCK_SERVERS' => $server->dsn(), 'REDISLOCK_PREFIX' => 'test:'];
 $start = fn (string ...$words) => new Tool($words, $environment, folder: $release);
 
+same(0, tool(['--version'], settings: ['disable_functions' => 'glob'])['status'], 'without glob(), it still starts');
+
 $held = $client->lock('held', 600.0);
 $held->acquire();
 $waiting = $start('run', '--wait', '300', 'held', 'echo', 'ran');
@@ -40,4 +42,4 @@ $end = $top->end();
 same(['', 143], [$end['err'], $end['status']], 'top shows a new lock, and ends by a signal');
 done();
 --EXPECT--
-4 checks passed
+5 checks passed
