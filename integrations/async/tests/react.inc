@@ -5,6 +5,8 @@ declare(strict_types=1);
 use React\EventLoop\Loop;
 
 require __DIR__ . '/../vendor/autoload.php';
+// Compiling this class of react/async 4.0 raises a deprecation since PHP 8.4, which would end up in each test's output.
+@class_exists(React\Async\FiberFactory::class);
 
 final class TestLoop
 {
