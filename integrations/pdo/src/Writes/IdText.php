@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Writes;
 
 /**
- * An id in a log or on a terminal. It can have any bytes, and often comes from a request.
+ * An id or the name of a lock in a log or on a terminal. It can have any bytes, and often comes from a request.
  *
  * @internal
  */
@@ -17,6 +17,13 @@ final class IdText
 		$escape = static fn (array $match): string =>
 			$match[0] === "\x7f" ? '\u007f' : trim((string) json_encode($match[0]), '"');
 		return (string) preg_replace_callback('/[\p{Cc}\p{Cf}]/u', $escape, (string) $json);
+	}
+
+	/** Replaces control characters, line separators, changes of direction and invalid UTF-8 with "?". */
+	public static function printable(string $text): string
+	{
+		return preg_replace('/[\p{Cc}\x{2028}-\x{202e}\x{2066}-\x{2069}]/u', '?', $text)
+			?? (string) preg_replace('/[^ -~]/', '?', $text);
 	}
 
 	/** For a command that somebody may paste into a shell: a placeholder, unless the id needs no quotes. */
