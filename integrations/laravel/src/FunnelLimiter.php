@@ -10,6 +10,7 @@ use RedisLock\Laravel\Loss\Checkpoints;
 use RedisLock\Mutex;
 use RedisLock\RedisLockException;
 use RedisLock\Semaphore;
+use RedisLock\Worker\Printable;
 use RedisLock\Worker\Uninterrupted;
 use ValueError;
 
@@ -61,7 +62,7 @@ final class FunnelLimiter extends ConcurrencyLimiter
 				$left = $deadline - hrtime(true) / 1e9;
 				if ($left <= 0) {
 					throw new LimiterTimeoutException(
-						"No slot in the funnel \"$this->name\" became free within $timeout seconds",
+						Printable::text("No slot in the funnel \"$this->name\" became free within $timeout seconds"),
 					);
 				}
 				usleep((int) min(max($sleep, 0) * 1e3, $left * 1e6));

@@ -74,6 +74,23 @@ final class TlsOptions
 	}
 
 	/**
+	 * @param array<string, mixed> $given
+	 * @return list<string> the options that may demand more than the extension does, and that it does not apply
+	 */
+	public static function ignored(array $given): array
+	{
+		// STREAM_CRYPTO_PROTO_TLSv1_2 and STREAM_CRYPTO_PROTO_TLSv1_3, which are also bits of crypto_method.
+		[$tls12, $tls13] = [32, 64];
+		return array_keys(array_filter([
+			'ciphers' => !empty($given['ciphers']) && $given['ciphers'] !== 'DEFAULT',
+			'crypto_method' => ((int) ($given['crypto_method'] ?? 0) & ($tls12 | $tls13)) === $tls13,
+			'min_proto_version' => (int) ($given['min_proto_version'] ?? 0) >= $tls13,
+			'security_level' => (int) ($given['security_level'] ?? 0) > 1,
+			'verify_depth' => isset($given['verify_depth']) && self::isOn($given, 'verify_peer'),
+		]));
+	}
+
+	/**
 	 * The extension verifies a certificate fully or not at all, and PHP has steps in between. For those, PHP shakes
 	 * hands once, and the certificate that it accepts shows which options the extension needs.
 	 *

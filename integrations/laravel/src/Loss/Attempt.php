@@ -9,6 +9,7 @@ use RedisLock\Laravel\LocalFence;
 use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\LostException;
 use RedisLock\Mutex;
+use RedisLock\Worker\Printable;
 
 /**
  * One run of a job under a lock. If the lock is lost, it stops the job without harming what the process does next.
@@ -19,6 +20,9 @@ final class Attempt
 {
 	/** Whether a LostException for this lock was thrown into the job. */
 	public bool $stopped = false;
+
+	/** If the job lost its lock and could not have been interrupted, the reason. */
+	public ?string $whyNotInterrupted = null;
 
 	public function __construct(private readonly Mutex|LocalFence $lock, private readonly string $name)
 	{
@@ -58,6 +62,9 @@ final class Attempt
 				? $this->lock->wasInterrupted()
 				: $returned === [] && self::seemsInterrupted($this->lock, $grace, $lost);
 			$this->stopped = $interrupted || $checkpoints?->thrown !== null;
+			if (!$interrupted && $grace < INF && !$this->lock->isHeld()) {
+				$this->whyNotInterrupted = self::obstacleToInterruption($worker);
+			}
 			if ($this->stopped) {
 				$this->cleanUpAfterStop($job, $interrupted, $worker, $levels);
 			} elseif ($returned === []) {
@@ -77,6 +84,17 @@ final class Attempt
 	public static function isSettled(object $job): bool
 	{
 		return (bool) MockedJob::filter($job->job ?? null)?->isDeletedOrReleased();
+	}
+
+	private static function obstacleToInterruption(?WorkerProcess $worker): ?string
+	{
+		$setting = ini_get('redislock.interrupt');
+		return match (true) {
+			!extension_loaded('redislock') => 'the polyfill cannot interrupt a job',
+			$worker === null => 'it runs synchronously, or in a worker that other code has called',
+			$setting !== false && !filter_var($setting, FILTER_VALIDATE_BOOL) => 'redislock.interrupt is off',
+			default => null,
+		};
 	}
 
 	/** Version 1.0.0 of the extension has none, and its guard() interrupts at once. */
@@ -123,7 +141,7 @@ final class Attempt
 	private function failUnlessSettled(object $job, ?LostException $lost): void
 	{
 		if (!self::isSettled($job)) {
-			throw $lost ?? new LostException("The lock \"$this->name\" was lost");
+			throw $lost ?? new LostException(Printable::text("The lock \"$this->name\" was lost"));
 		}
 	}
 }

@@ -10,6 +10,7 @@ use Illuminate\Queue\Jobs\Job;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Queue\Worker;
 use Illuminate\Support\Facades\Log;
+use RedisLock\Worker\Printable;
 
 /**
  * A process that exists only to work off a queue, so it can exit after an interruption and be replaced.
@@ -68,7 +69,8 @@ final class WorkerProcess
 			$mail->forgetMailers();
 		}
 		Log::warning(
-			"$job lost the lock \"$lock\" and reached no checkpoint (such as a query) in time, so it was interrupted. "
+			Printable::text("$job lost the lock \"$lock\"")
+				. ' and reached no checkpoint (such as a query) in time, so it was interrupted. '
 				. 'This worker exits, because the interruption may have left a library in a broken state',
 		);
 	}

@@ -32,6 +32,20 @@ final class Process
 		$this->pid = proc_get_status($process)['pid'];
 	}
 
+	/**
+	 * Runs code in the application, with the polyfill instead of the extension.
+	 *
+	 * @param list<string> $php
+	 * @param array<string, string> $environment
+	 */
+	public static function withPolyfill(array $php, string $code, array $environment): self
+	{
+		array_splice($php, array_key_first(preg_grep('~/redislock\.so$~', $php)) - 1, 2);
+		$load = 'require ' . var_export(dirname(__DIR__, 3) . '/session/tests/polyfill.inc', true) . ';';
+		$command = [...$php, '-r', "extension_loaded('redislock') && exit(9); $load" . self::EVALUATE, $code];
+		return new self($command, $_SERVER['TEST_APPLICATION'], $environment + getenv());
+	}
+
 	public function __destruct()
 	{
 		$this->end();

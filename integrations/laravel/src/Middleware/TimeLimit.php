@@ -1,0 +1,68 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Middleware;
+
+use Illuminate\Contracts\Config\Repository;
+use Illuminate\Queue\Jobs\Job;
+use Illuminate\Queue\Jobs\SyncJob;
+use RedisLock\Laravel\Queue\MockedJob;
+use RedisLock\Laravel\Queue\WorkerTimeout;
+
+/**
+ * How long a healthy job may run. Its lock must last that long, and a job that hangs for longer must give it up.
+ *
+ * @internal
+ */
+final class TimeLimit
+{
+	/**
+	 * @param float $timeout the longest timeout that is known for the job, in seconds; 0: there is none
+	 * @param bool $isOpen the job may run without a limit, or its limit is not known
+	 * @param float $redelivery the queue's retry_after if PHP cannot enforce a timeout, or else 0
+	 * @param bool $isGuessed $timeout is only the worker's --timeout, which PHP cannot enforce
+	 */
+	private function __construct(
+		private readonly float $timeout = 0.0,
+		public readonly bool $isOpen = true,
+		private readonly float $redelivery = 0.0,
+		public readonly bool $isGuessed = false,
+	) {
+	}
+
+	/** It asks the job for its timeout only once, because a test's mock may count the calls. */
+	public static function of(?Job $queued, WorkerTimeout $worker, Repository $config): self
+	{
+		if ($queued === null) {
+			return new self();
+		}
+		$own = $queued->timeout();
+		$outer = $queued instanceof SyncJob ? MockedJob::filter($worker->job()) : null;
+		$ofOuter = $outer?->timeout();
+		// A timeout from env() is a string. Zero means that there is no limit, and null that none is known.
+		// $around is the timeout that applies to a synchronous job, because Laravel ignores that job's own.
+		$around = $outer === null ? null : $ofOuter ?? $worker->option;
+		$ofJob = (float) ($own ?? ($around !== null && $worker->endsJobs() ? $around : $worker->option));
+		$timeout = max($ofJob, (float) $around, 0.0);
+		$isOpen = $ofJob <= 0 || ($around !== null && $around <= 0);
+		if (WorkerTimeout::isEnforced() || MockedJob::is($queued)) {
+			return new self($timeout, $isOpen);
+		}
+		$connection = ($outer ?? $queued)->getConnectionName();
+		$redelivery = (float) $config->get("queue.connections.$connection.retry_after", 0);
+		return new self($timeout, $isOpen, $redelivery, !$isOpen && $own === null && $ofOuter === null);
+	}
+
+	/** For how long a lease of this length is renewed, if the limit is not open. The timeout comes first if it can. */
+	public function renewal(float $lease): float
+	{
+		return max($this->timeout + $lease, $this->redelivery);
+	}
+
+	/** The shortest lease that outlasts the job without being renewed; 0: not known. */
+	public function wholeRun(): float
+	{
+		return max($this->timeout > 0 ? $this->timeout + 1 : 0.0, $this->redelivery);
+	}
+}
