@@ -37,5 +37,19 @@ $proxy->deafen();
 $proxy->hangUp();
 $worker->signal('CONT');
 same(RedisLock\UncertainException::class, $worker->hear(), 'it does not claim that nothing was sent');
+
+// In any other call, a later answer settles what the lost command did, so the next failure is reported as it is.
+$worker = new Worker(<<<'PHP'
+	require $argument[0];
+	$lock = (new RedisLock\Client($argument[1], prefix()))->lock('job');
+	$call = new RedisLock\Polyfill\Call((fn () => $this->place)->call($lock));
+	$call->persist(fn () => $call->lost > 0 ? 'answered' : throw new RedisLock\UncertainException('lost'));
+	try {
+		$call->persist(fn () => throw new RedisLock\ConnectionException('refused'));
+	} catch (RedisLock\FailureException $failure) {
+		tell($failure::class);
+	}
+	PHP, [__DIR__ . '/../vendor/autoload.php', $server->dsn()]);
+same(RedisLock\ConnectionException::class, $worker->hear(), 'other calls do not stay uncertain');
 done();
 exit(Checks::$failed > 0 ? 1 : 0);

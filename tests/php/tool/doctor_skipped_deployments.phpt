@@ -38,7 +38,7 @@ unset($quorum);
 $cluster = new Cluster(options: ['cluster-require-full-coverage' => 'no']);
 same(['--admin-servers', 'Sentinel', 'replication', 'quorum'], $skipped($cluster->dsn()), 'a cluster');
 unset($cluster);
-$watched = new Watched();
+$watched = new Watched(['min-replicas-to-write' => '1', 'min-replicas-max-lag' => '10']);
 same(['--admin-servers', 'cluster slots', 'quorum'], $skipped($watched->dsn(query: 'replicas=1')), 'Sentinel');
 done();
 --EXPECT--
