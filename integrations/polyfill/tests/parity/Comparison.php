@@ -4,53 +4,86 @@ declare(strict_types=1);
 
 namespace RedisLock\Parity;
 
-/** Compares a run with that of the extension. */
+/** Compares a run with that of the extension. The strings here are the words of docs/polyfill.md for a difference. */
 final class Comparison
 {
+	/** Two objects have held a lock with one owner token. */
+	private bool $hasTwins = false;
+	private bool $hasUncertainAttach = false;
+
+	public function __construct(private readonly Program $program, private readonly bool $isFake)
+	{
+	}
+
 	/**
 	 * @param list<Outcome> $expected of the extension
 	 * @param list<Outcome> $run
-	 * @return ?array{int, ?string} the first step that differs, and what docs/polyfill.md says about it, if anything
+	 * @return ?array{int, ?string} the first step that differs, and what the manual says about it, if anything
 	 */
-	public static function findDifference(Program $program, array $expected, array $run): ?array
+	public function findDifference(array $expected, array $run): ?array
 	{
 		foreach ($run as $i => $outcome) {
-			if ($outcome->step->call === 'downgrade' && $outcome->result === 'ServerException') {
+			[$extension, $call] = [$expected[$i], $outcome->step->call];
+			if ((string) $outcome !== (string) $extension) {
+				$words = $this->isFake ? $this->explainFake($extension, $outcome) : null;
+				return [$i, $words ?? $this->explain($extension, $outcome)];
+			}
+			if ($call === 'downgrade' && $outcome->result === 'ServerException') {
 				// The objects only show this difference in their next calls.
-				$isSame = (string) $outcome === (string) $expected[$i];
-				return [$i, $isSame ? 'If Redis refuses a `downgrade()`' : null];
+				return [$i, 'If Redis refuses a `downgrade()`'];
 			}
-			if ((string) $outcome !== (string) $expected[$i]) {
-				return [$i, self::explain($program, $expected[$i], $outcome)];
-			}
+			$tokens = array_filter(array_column($outcome->held, 'token'));
+			$this->hasTwins = $this->hasTwins || array_unique($tokens) !== $tokens;
+			$this->hasUncertainAttach = $this->hasUncertainAttach || $call === 'attach' && $outcome->hasFailed();
 		}
 		return null;
 	}
 
-	/** Returns the words of the manual that list this difference. */
-	private static function explain(Program $program, Outcome $extension, Outcome $polyfill): ?string
+	private function explainFake(Outcome $extension, Outcome $fake): ?string
 	{
-		$step = $extension->step;
+		$results = [$extension->result, $fake->result];
 		return match (true) {
-			in_array($step->call, ['assertHeld', 'checkpoint'], true) && $extension->result === null
-				&& $polyfill->result === 'LostException' && isset($extension->held[$step->who])
-				=> '`assertHeld()` and `checkpoint()` ask Redis',
-			$step->call === 'returns' && $program->isSet($extension->subject) && $extension->result === 'its result'
-				&& $polyfill->result === 'LostException' && isset($extension->held[$extension->subject])
-				=> '`guard()` asks in the same way for a lock set',
-			$step->call === 'checkpoint' && $polyfill->result === null
-				&& str_starts_with((string) $extension->result, 'LostException')
+			isset($fake->step->arguments['confirm']) && $results === [false, true]
+				&& [$extension->held, $extension->stored] === [$fake->held, $fake->stored]
+				=> '`FakeClient` never waits',
+			$this->hasTwins && match ($fake->step->call) {
+				'downgrade' => $results === ['fence', null],
+				'release' => $results === [true, false] && isset($fake->step->arguments['minHold']),
+				'returns' => $results === ['its result', 'LostException']
+					&& ($fake->stored['x'][0]['token'] ?? null) === 'minHold',
+				default => false,
+			} => 'Redis may take it for a repeat',
+			default => null,
+		};
+	}
+
+	private function explain(Outcome $extension, Outcome $polyfill): ?string
+	{
+		[$step, $results] = [$extension->step, [$extension->result, $polyfill->result]];
+		$isSet = $this->program->isSet($extension->subject);
+		$isStillHeld = isset($extension->held[$extension->subject ?? '']);
+		return match (true) {
+			$step->call === 'checkpoint' && $results[1] === null && str_starts_with("$results[0]", 'LostException')
 				=> 'throw again for one second after it has thrown',
-			isset($step->arguments['confirm']) && [$extension->result, $polyfill->result] === [true, false]
+			$this->isFake => null,
+			in_array($step->call, ['assertHeld', 'checkpoint'], true) && $results === [null, 'LostException']
+				&& $isStillHeld
+				=> '`assertHeld()` and `checkpoint()` ask Redis',
+			$step->call === 'returns' && $isSet && $results === ['its result', 'LostException'] && $isStillHeld
+				=> '`guard()` asks in the same way for a lock set',
+			isset($step->arguments['confirm']) && $results === [true, false]
 				=> '`release(confirm: false)` still waits for the reply',
-			$program->isSet($extension->subject) && !$polyfill->hidesUncertainty()
+			$isSet && !$polyfill->hidesUncertainty()
 				&& ($extension->hasUnansweredCommand() || $step->call === 'renew' && $extension->result !== true)
 				=> 'sends the commands of a lock set one at a time',
 			// One of them has had nothing left to release, and has not met the fault.
 			$step->call === 'release' && ($extension->fates === []) !== ($polyfill->fates === [])
-				&& in_array(false, [$extension->result, $polyfill->result], true)
+				&& in_array(false, $results, true)
 				&& [$extension->held, $extension->stored] === [$polyfill->held, $polyfill->stored]
 				=> 'may throw in one and return `false` in the other',
+			$step->call === 'release' && $this->hasUncertainAttach && $results === [false, false]
+				&& $extension->held === $polyfill->held
+				=> 'may leave a permit to the destructor',
 			default => null,
 		};
 	}

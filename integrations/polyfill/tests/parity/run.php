@@ -38,8 +38,9 @@ function judge(Program $program, array $runs, array &$listed = []): ?array
 			return [$step, "$name: $broken"];
 		}
 	}
-	foreach ($runs as $name => $run) {
-		[$step, $words] = Comparison::findDifference($program, $runs['extension'], $run);
+	foreach (array_diff_key($runs, ['extension' => true]) as $name => $run) {
+		$comparison = new Comparison($program, $name === 'FakeClient');
+		[$step, $words] = $comparison->findDifference($runs['extension'], $run);
 		if ($words !== null) {
 			$listed[$words] = ($listed[$words] ?? 0) + 1;
 		} elseif ($step !== null) {
