@@ -84,6 +84,10 @@ final class Comparison
 			$step->call === 'release' && $this->hasUncertainAttach && $results === [false, false]
 				&& $extension->held === $polyfill->held
 				=> 'may leave a permit to the destructor',
+			in_array($step->call, ['release', 'destroy'], true) && $this->hasUncertainAttach
+				&& $results[0] === $results[1] && $extension->held === $polyfill->held
+				&& in_array('minHold', array_column($extension->stored['x'] ?? [], 'token'), true)
+				=> 'keeps the minimum hold time of that permit',
 			default => null,
 		};
 	}

@@ -67,7 +67,7 @@ final class Promises
 			$this->mayRemain[$outcome->result] = true;
 			unset($this->owners[$outcome->result][$who]);
 		}
-		if ($step->call === 'acquire' && isset($step->arguments['token']) && $outcome->result === 'UncertainException') {
+		if ($step->call === 'acquire' && isset($step->arguments['token']) && $outcome->hasUnansweredCommand()) {
 			$this->mayRemain[Step::SHARED_TOKEN] = true;
 		}
 		foreach (array_filter(array_map(fn (array $held) => $held['token'], $outcome->held)) as $holder => $token) {
@@ -81,9 +81,11 @@ final class Promises
 		if ($outcome->fences === null || $outcome->step->call === 'guard') {
 			return null;
 		}
+		// docs/api.md has this limit: Redis takes the fencing token of an attach() for that of an earlier send.
+		$mayRepeat = $outcome->step->call === 'upgrade' && isset($this->contested[$this->tokens[$outcome->subject]]);
 		foreach ($this->program->names($outcome->subject) as $name) {
 			$fence = $outcome->fences[$name] ?? $outcome->fences;
-			if ($fence <= ($this->fences[$name] ?? 0)) {
+			if ($fence < ($this->fences[$name] ?? 0) + ($mayRepeat ? 0 : 1)) {
 				return 'a fencing token is not larger than the previous one';
 			}
 			$this->fences[$name] = $fence;
