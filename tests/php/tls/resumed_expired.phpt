@@ -14,8 +14,8 @@ require __DIR__ . '/tls.inc';
 require __DIR__ . '/../faults/clock.inc';
 
 /*
- * A server that resumes a session shows no certificate, so OpenSSL does not notice the expiry. The worker's clock starts
- * half an hour before it, and then moves by an hour. The session itself is still valid then.
+ * A server that resumes a session shows no certificate, so OpenSSL does not notice the expiry. The worker's clock
+ * starts half an hour before it, and then moves by an hour. The session itself is still valid then.
  */
 $ca = new Authority();
 // The authority lasts two days, and must outlive this certificate.
@@ -49,6 +49,5 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	same(['output' => '', 'status' => 0], $worker->end(), "$version: the worker ends well");
 }
 done();
-?>
 --EXPECT--
 6 checks passed

@@ -78,7 +78,7 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 $server = $open($good);
 $works($server, $trust, 'with the right authority', credentials: '');
 throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, ['cafile' => $other->file, 'connect_timeout' => 20])))->lock('job')->acquire(), 'with the wrong one, after that', 'was rejected');
-throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, $trust + ['peer_name' => 'x'])))->lock('job')->acquire(), 'with a wrong name, after that', 'was rejected');
+throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client(tls_dsn($server, $trust + ['peer_name' => 'other.example'])))->lock('job')->acquire(), 'with a wrong name, after that', 'was rejected');
 check(!function_exists('openssl_error_string') || openssl_error_string() === false, 'no error is left for the application to find');
 done();
 ?>
