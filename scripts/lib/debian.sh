@@ -189,9 +189,10 @@ cached_debian_13() {
 }
 
 cached_debian_newest() {
-	local version packages="valkey-server redis-server $root_packages" extra=(redis-server)
+	local version extra=(redis-server) packages="valkey-server redis-server $root_packages
+		composer unzip curl postgresql pgbouncer pgpool2 mariadb-server"
 	for version in 8.5 8.6; do
-		extra+=("php$version-dev php$version-cli php$version-fpm php$version-sqlite3")
+		extra+=("$(echo "php$version"-{dev,cli,fpm,sqlite3})" "$(echo "php$version"-{curl,intl,mbstring,mysql,pgsql,xml,zip})")
 	done
 	cached debian-newest "$packages ${extra[*]}" make_root sid "$packages" experimental "${extra[@]}"
 }
