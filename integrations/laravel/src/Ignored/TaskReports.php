@@ -35,7 +35,7 @@ final class TaskReports
 		$schedulerHasIt = array_filter($tasks, static fn (Event $task): bool =>
 			$task->withoutOverlapping && $task->mutex instanceof EventMutex && self::isOurs($task->mutex->store));
 		// An application may have the setting only for its scheduler, which can have a store of its own.
-		$others = [self::ofCommandMutex(), $schedulerHasIt === [] ? self::ofStore(null) : null];
+		$others = [self::ofCommandMutex(), $schedulerHasIt === [] ? self::ofStoreOfJobs() : null];
 		return array_values(array_filter([self::ofProcess(), ...$reports, ...$others]));
 	}
 
@@ -73,13 +73,9 @@ final class TaskReports
 		return $mutex instanceof CommandMutex ? null : self::ofMutex('an isolated command', $mutex);
 	}
 
-	/** Laravel's WithoutOverlapping middleware uses the default store, and also works through a failover store. */
 	public static function ofJob(Job $job): ?Report
 	{
-		$default = (string) config('cache.default');
-		$isFailover = config("cache.stores.$default.driver") === 'failover';
-		$store = $isFailover ? config("cache.stores.$default.stores.0") : $default;
-		$report = self::isOurs($store) ? null : self::ofStore(null);
+		$report = self::ofStoreOfJobs();
 		return $report !== null && self::seemsToUseWithoutOverlapping($job) ? $report : null;
 	}
 
@@ -108,6 +104,15 @@ final class TaskReports
 			"redislock.task_lease is ignored, so a killed task keeps its lock until it expires: $reason",
 			"$remedy, or turn task_lease off.",
 		);
+	}
+
+	/** Laravel's WithoutOverlapping middleware uses the default store, and also works through a failover store. */
+	private static function ofStoreOfJobs(): ?Report
+	{
+		$default = (string) config('cache.default');
+		$isFailover = config("cache.stores.$default.driver") === 'failover';
+		$store = $isFailover ? config("cache.stores.$default.stores.0") : $default;
+		return self::isOurs($store) ? null : self::ofStore(null);
 	}
 
 	private static function ofMutex(string $user, object $mutex): ?Report

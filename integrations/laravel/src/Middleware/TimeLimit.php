@@ -43,9 +43,11 @@ final class TimeLimit
 		// A timeout from env() is a string. Zero means that there is no limit, and null that none is known.
 		// $around is the timeout that applies to a synchronous job, because Laravel ignores that job's own.
 		$around = $outer === null ? null : $ofOuter ?? $worker->option;
-		$ofJob = (float) ($own ?? ($around !== null && $worker->endsJobs() ? $around : $worker->option));
+		$isEnded = $around > 0 && $worker->willEndJob();
+		$ofJob = (float) ($own ?? ($isEnded ? $around : $worker->lastOption));
 		$timeout = max($ofJob, (float) $around, 0.0);
-		$isOpen = $ofJob <= 0 || ($around !== null && $around <= 0);
+		// A job without a limit still has a timeout here, because that is the least TTL with the polyfill.
+		$isOpen = $ofJob <= 0 || ($own ?? $worker->option) === null || ($around !== null && $around <= 0);
 		if (WorkerTimeout::isEnforced() || MockedJob::is($queued)) {
 			return new self($timeout, $isOpen);
 		}

@@ -20,6 +20,9 @@ final class WorkerTimeout
 	/** The worker's --timeout in seconds, where 0 is no limit. Null in Laravel 11, with --once, and without a worker. */
 	public ?int $option = null;
 
+	/** As $option, but it is kept when the worker stops and the process goes on. */
+	public int $lastOption = 0;
+
 	/** @var WeakReference<Job>|null weak, because a listener's exception can hide a job's end */
 	private ?WeakReference $job = null;
 
@@ -43,11 +46,15 @@ final class WorkerTimeout
 		return $this->job?->get();
 	}
 
-	/** Whether the worker is known to end a job at its timeout. In Laravel 13, it can let the job go on instead. */
-	public function endsJobs(): bool
+	/**
+	 * Whether the worker is known to end its job at the timeout. Laravel 13 can let the job go on instead, and the
+	 * failed() method of a job may run when the alarm has already gone off.
+	 */
+	public function willEndJob(): bool
 	{
 		// @phpstan-ignore-next-line Laravel 13 has this property
-		return $this->option !== null && self::isEnforced() && (Worker::$killOnTimeout ?? true);
+		$kills = Worker::$killOnTimeout ?? true;
+		return $this->option !== null && self::isEnforced() && $kills && $this->job()?->hasFailed() === false;
 	}
 
 	/** Without pcntl, Laravel ignores every timeout. */
