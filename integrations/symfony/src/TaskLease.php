@@ -56,6 +56,12 @@ final class TaskLease
 		return new Report('setting-ignored', "task_lease is ignored: $store cannot renew in the background", $remedy);
 	}
 
+	public static function withoutAutoRelease(): Report
+	{
+		$what = 'task_lease does not apply to the lock of a schedule that was created with autoRelease: false';
+		return new Report('setting-ignored', $what, 'Remove that argument from createLock().');
+	}
+
 	/** A lock that lasts $ttl seconds if this process does. */
 	public function lock(MutexFactory $client, string $name, float $ttl): Mutex
 	{

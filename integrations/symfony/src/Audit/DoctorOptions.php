@@ -14,6 +14,12 @@ use Throwable;
  */
 final class DoctorOptions
 {
+	/**
+	 * For a shorter TTL, such as a session's default, doctor would ask for less than the default timeout. That would
+	 * do harm, because the bundle stops waiting out stalls as soon as a timeout is set.
+	 */
+	private const SHORT_TTL = 6.0;
+
 	/** @param Closure(): object $client */
 	public function __construct(
 		private readonly Settings $settings,
@@ -39,11 +45,11 @@ final class DoctorOptions
 		$ttls = array_filter([
 			$this->wiring->locksMessages ? $this->settings->get('messenger.ttl') : null,
 			$this->settings->get('task_lease'),
-			// The default TTL of a session is meant for the default timeout, which doctor would find too long for it.
-			$this->settings->get('session.enabled') && ($this->timeouts()['timeout'] ?? 0.0) > 1.0
-				? $this->settings->get('session.ttl')
-				: null,
+			$this->settings->get('session.enabled') ? $this->settings->get('session.ttl') : null,
 		]);
+		if (($this->timeouts()['timeout'] ?? 1.0) <= 1.0) {
+			$ttls = array_filter($ttls, static fn (mixed $ttl): bool => $ttl >= self::SHORT_TTL);
+		}
 		if ($ttls !== [] && preg_grep('/^(-v*t|--ttl)/', $words) === []) {
 			// The CLI would refuse an invalid TTL, and not get to show SettingsCheck's finding about it.
 			$ttl = max(0.01, min(86400.0, min($ttls)));

@@ -42,6 +42,12 @@ final class Row
 		return new self('reported', $config, $action, $text, true);
 	}
 
+	/** Doctor finds it, and cache:warmup stays silent. */
+	public static function found(array $config, string $text): self
+	{
+		return new self('found', $config, fn (Scene $scene) => $scene->command('cache:warmup'), $text, true);
+	}
+
 	/** The action logs it. Doctor cannot know of it. */
 	public static function logged(array $config, Closure $action, string $text): self
 	{

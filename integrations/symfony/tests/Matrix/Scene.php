@@ -45,7 +45,7 @@ final class Scene
 	/** The failure of the message that a worker has handled last. */
 	public ?Throwable $failure = null;
 
-	/** @param array<string, mixed> $config "redislock", "framework", "services" and "aliases" */
+	/** @param array<string, mixed> $config "redislock", "framework", "services", "aliases" and "parameters" */
 	public function __construct(array $config)
 	{
 		$kernel = self::$kernels[serialize($config)] ??= self::start($config)->get('kernel');
@@ -105,11 +105,18 @@ final class Scene
 		return $handler;
 	}
 
-	/** @param Closure|null $work what the handler does */
-	public function handle(Job $job, ?LockStamp $stamp = null, ?Closure $work = null, bool $inWorker = true): void
-	{
+	/**
+	 * @param LockStamp|list<LockStamp>|null $stamp
+	 * @param Closure|null $work what the handler does
+	 */
+	public function handle(
+		Job $job,
+		LockStamp|array|null $stamp = null,
+		?Closure $work = null,
+		bool $inWorker = true,
+	): void {
 		$job->work = $work;
-		$envelope = new Envelope($job, array_filter([$stamp]));
+		$envelope = new Envelope($job, is_array($stamp) ? $stamp : array_filter([$stamp]));
 		if (!$inWorker) {
 			$this->services->get('bus')->dispatch($envelope);
 			return;
@@ -127,9 +134,10 @@ final class Scene
 		return array_slice($this->services->get('queue')->getSent(), 1);
 	}
 
-	public function command(string $name): void
+	public function command(string|Command $command): void
 	{
-		$event = new ConsoleCommandEvent(new Command($name), new ArrayInput([]), new NullOutput());
+		$command = is_string($command) ? new Command($command) : $command;
+		$event = new ConsoleCommandEvent($command, new ArrayInput([]), new NullOutput());
 		$this->services->get('event_dispatcher')->dispatch($event, 'console.command');
 	}
 
@@ -170,6 +178,7 @@ final class Scene
 		$container->loadFromExtension('framework', ($config['framework'] ?? []) + ['lock' => 'redislock']);
 		$container->register('logger', Log::class)->setPublic(true);
 		$container->register('handler', Handler::class)->addTag('messenger.message_handler');
+		$container->getParameterBag()->add($config['parameters'] ?? []);
 		$container->addDefinitions($config['services'] ?? []);
 		$aliases = [
 			'locks' => 'lock.factory',
