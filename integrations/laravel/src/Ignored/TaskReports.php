@@ -75,8 +75,11 @@ final class TaskReports
 
 	public static function ofJob(Job $job): ?Report
 	{
-		$report = self::ofStoreOfJobs();
-		return $report !== null && self::seemsToUseWithoutOverlapping($job) ? $report : null;
+		return self::ofStoreOfJobs() === null || !self::seemsToUseWithoutOverlapping($job) ? null : self::because(
+			'the driver of the cache store "' . config('cache.default') . '" is not "redislock", and the '
+				. 'WithoutOverlapping middleware always uses that store',
+			'Set CACHE_STORE to a store with that driver, or replace the middleware with Fenced',
+		);
 	}
 
 	/** @param string|null $name a cache store; null: the default one */
