@@ -21,6 +21,7 @@ jobs:
           - groups: schedules valgrind sweep fuzz
           - groups: matrix:no-tls matrix:zts matrix:valgrind matrix:arm64
           - groups: matrix:newest
+          - groups: matrix:newest-packages
     uses: ./.github/workflows/tests.yml
     with:
       command: .ci/nightly ${{ matrix.groups }}
