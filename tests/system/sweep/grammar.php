@@ -35,6 +35,7 @@ const SIMPLE = [
 		'match (true) { <test> => <value>, default => <value> }', 'match ($c) { true => <value>, false => <value> }',
 		'$k < 3 ? <value> : throw new \DomainException(<text>)', '$k < 3 ? <value> : $this->fail()',
 		'$s ?: exit(<text>)',
+		...(PHP_VERSION_ID < 80600 ? [] : ['<test> ? @self::str() : <value>', '<test> ? @(<branch>) : <value>']),
 	],
 	'statement' => ['<call>;', '<variable> = <value>;', '<branch>;', '<value>;'],
 	'block' => [
