@@ -20,6 +20,7 @@ jobs:
           - groups: install demo tooling
           - groups: schedules valgrind sweep fuzz
           - groups: matrix:no-tls matrix:zts matrix:valgrind matrix:arm64
+          - groups: matrix:debian-13-packages
           - groups: matrix:newest
           - groups: matrix:newest-packages
     uses: ./.github/workflows/tests.yml
