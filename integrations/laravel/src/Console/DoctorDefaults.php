@@ -5,10 +5,10 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Console;
 
 use RedisLock\Laravel\Settings;
+use RedisLock\Worker\DoctorInput;
 
 /**
- * Gives the doctor command the application's timeouts and TTL. The other commands keep the timeouts of php.ini, because
- * one that suits a web request could keep `run` from starting its job.
+ * Finds the application's timeouts and TTLs for DoctorInput.
  *
  * @internal
  */
@@ -17,21 +17,24 @@ final class DoctorDefaults
 	/** @return array<string, string> */
 	public static function environment(): array
 	{
-		$names = ['timeout', 'connect_timeout', 'retry_for'];
-		$seconds = array_filter(array_combine($names, array_map(self::seconds(...), $names)), is_float(...));
-		$json = json_encode((object) $seconds, JSON_THROW_ON_ERROR | JSON_PRESERVE_ZERO_FRACTION);
-		return ['REDISLOCK_TIMEOUTS' => $json];
+		return self::input()->environment();
 	}
 
 	/**
 	 * @param array<string> $arguments
-	 * @return array<string> with --ttl for the shortest TTL in the settings, unless the user has passed that option
+	 * @return list<string> with --ttl for the shortest TTL in the settings, unless the user has passed that option
 	 */
 	public static function withTtl(array $arguments): array
 	{
-		$leases = array_filter([self::seconds('fenced.lease'), self::seconds('task_lease')]);
-		$isGiven = preg_grep('/^(--ttl|-t|--$)/', $arguments) !== [];
-		return $isGiven || $leases === [] ? $arguments : [...$arguments, '--ttl=' . min($leases)];
+		$ttls = [self::seconds('fenced.lease'), self::seconds('task_lease')];
+		return self::input()->withTtl(array_values($arguments), $ttls);
+	}
+
+	private static function input(): DoctorInput
+	{
+		$names = ['timeout', 'connect_timeout', 'retry_for'];
+		$seconds = array_combine($names, array_map(self::seconds(...), $names));
+		return new DoctorInput(array_filter($seconds, is_float(...)));
 	}
 
 	/** @param key-of<Settings::DURATIONS> $name */
