@@ -65,6 +65,9 @@ final class Comparison
 		return match (true) {
 			$step->call === 'checkpoint' && $results[1] === null && str_starts_with("$results[0]", 'LostException')
 				=> 'throw again for one second after it has thrown',
+			$this->isFake && $isSet && $step->call === 'renew' && $results === [false, false]
+				&& $extension->held === $polyfill->held
+				=> '`FakeClient` also stops at the first lock that it cannot renew',
 			$this->isFake => null,
 			in_array($step->call, ['assertHeld', 'checkpoint'], true) && $results === [null, 'LostException']
 				&& $isStillHeld
