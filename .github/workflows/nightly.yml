@@ -17,6 +17,7 @@ jobs:
         # `scripts/test --group tree` checks that these lines have each group of .ci/nightly exactly once.
         include:
           - groups: scenarios
+          - groups: old-tests
           - groups: install demo tooling
           - groups: schedules valgrind sweep fuzz
           - groups: matrix:no-tls matrix:zts matrix:valgrind matrix:arm64
