@@ -51,5 +51,22 @@ $worker = new Worker(<<<'PHP'
 	}
 	PHP, [__DIR__ . '/../vendor/autoload.php', $server->dsn()]);
 same(RedisLock\ConnectionException::class, $worker->hear(), 'other calls do not stay uncertain');
+
+// The frameworks wait out a timeout, but not a refusal.
+$worker = new Worker(<<<'PHP'
+	require $argument[0];
+	$lock = (new RedisLock\Client($argument[1], prefix()))->lock('job');
+	$lost = RedisLock\Polyfill\Exceptions::failure(new RedisLock\UncertainException('a:1: lost'), true);
+	foreach ([new RedisLock\ConnectionException('a:1: down'), new RedisLock\ServerException('OOM')] as $last) {
+		$call = new RedisLock\Polyfill\Call((fn () => $this->place)->call($lock));
+		try {
+			$call->persist(fn () => throw $call->lost > 0 ? $last : $lost);
+		} catch (RedisLock\UncertainException $failure) {
+			tell([$failure->getMessage(), $failure->timedOut]);
+		}
+	}
+	PHP, [__DIR__ . '/../vendor/autoload.php', $server->dsn()]);
+same(['a:1: lost', true], $worker->hear(), 'a repeat that cannot connect leaves the first failure');
+same(['a:1: OOM', false], $worker->hear(), 'a refused repeat names the refusal');
 done();
 exit(Checks::$failed > 0 ? 1 : 0);
