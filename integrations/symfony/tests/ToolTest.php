@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Tests;
 
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
+use RedisLock\Client;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
@@ -59,6 +60,15 @@ final class ToolTest extends TestCase
 		$report = $doctor(['timeout' => 40, 'messenger' => ['ttl' => 600], 'dsn' => '%env(REDISLOCK_DSN)%?max_wait=2']);
 		$this->assertStringContainsString('"setting-ignored"', $report);
 		$this->assertStringNotContainsString('"timeout-lease"', $report);
+	}
+
+	public function testALockMayBeNamedDoctor(): void
+	{
+		$client = new Client(str_replace('redislock+', '', $this->app->redis->dsn), timeout: 30.0);
+		$lock = $client->lock('doctor', 600.0);
+		$fence = $lock->acquire();
+		$this->assertStringContainsString("$fence", $this->app->console('redislock', 'inspect', 'doctor'));
+		$lock->release();
 	}
 
 	public function testHelpDescribesTheCommandThatWasNamed(): void

@@ -42,10 +42,11 @@ final class Row
 		return new self('reported', $config, $action, $text, true);
 	}
 
-	/** Doctor finds it, and cache:warmup stays silent. */
-	public static function found(array $config, string $text): self
+	/** Doctor finds it, and the action, or else cache:warmup, stays silent. */
+	public static function found(array $config, string $text, ?Closure $action = null): self
 	{
-		return new self('found', $config, fn (Scene $scene) => $scene->command('cache:warmup'), $text, true);
+		$action ??= fn (Scene $scene) => $scene->command('cache:warmup');
+		return new self('found', $config, $action, $text, true);
 	}
 
 	/** The action logs it. Doctor cannot know of it. */
