@@ -14,6 +14,10 @@ $line = fn (string $words, array $ttls, array $timeouts = []) =>
 same('doctor --ttl=20 --json', $line('doctor --json', [30.0, null, 20.0]), 'the shortest TTL');
 same('doctor', $line('doctor', [null], ['timeout' => 2.0]), 'no TTL');
 same('doctor -t 9', $line('doctor -t 9', [20.0]), "the user's TTL");
+same('doctor -vt9', $line('doctor -vt9', [20.0]), "the user's TTL after another flag");
+same('doctor --ttl=9', $line('doctor --ttl=9', [20.0]), "the user's TTL as a long option");
+same('-p a doctor --ttl=20', $line('-p a doctor', [20.0]), 'after the name of the command');
+same('doctor --ttl=86400', $line('doctor', [100_000.0]), 'at most a day');
 same('doctor --ttl=6', $line('doctor', [5.9, 6.0]), 'a short TTL with the default timeout');
 same('doctor --ttl=5', $line('doctor', [5.0, 6.0], ['timeout' => 2.0]), 'a short TTL with a longer timeout');
 foreach (glob(__DIR__ . '/../../../tool/Commands/*.php') as $file) {

@@ -13,11 +13,13 @@ foreach (['Printable', 'Report', 'Uninterrupted'] as $class) {
 }
 
 if (PHP_SAPI !== 'cli') {
+	$_SERVER['SCRIPT_FILENAME'] = $_GET['application'] ?? 'first';
 	(new Report('ignored', "$_GET[what] is ignored", 'Remove it.'))->log(fn ($line) => print($line));
 	return;
 }
 
 same('a?[2J?b?????', Printable::text("a\e[2J\nb\r\0\x7f\u{9b}\u{2028}"), 'control characters');
+same('a????b', Printable::text("a\u{202a}\u{202e}\u{2066}\u{2069}b"), 'changes of the writing direction');
 same('Zoë "東京" \\ 👩‍💻', Printable::text('Zoë "東京" \\ 👩‍💻'), 'text stays text');
 same('a??b', Printable::text("a\x9b\nb"), 'invalid UTF-8');
 same(['lock' => 'a?', 'fence' => 7], Printable::context(['lock' => "a\n", 'fence' => 7]), 'a context');
@@ -41,10 +43,16 @@ try {
 	$get = fn ($what) => file_get_contents("$address[0]/?what=$what");
 	[$a, $b] = ['redislock: a is ignored. Remove it.', 'redislock: b is ignored. Remove it.'];
 	same([$a, '', $b, '', ''], array_map($get, ['a', 'a', 'b', 'a', 'b']), 'once for many requests');
+	same($a, $get('a&application=second'), 'and once for another application');
 	foreach (glob("$folder/*") as $file) {
 		touch($file, time() - 3601);
 	}
 	same([$a, ''], array_map($get, ['a', 'a']), 'and again after an hour');
+	foreach (glob("$folder/*") as $file) {
+		unlink($file);
+		symlink("$folder/target", $file);
+	}
+	same(['', false], [$get('a'), file_exists("$folder/target")], 'a link in the temporary folder is not followed');
 	array_map(unlink(...), glob("$folder/*"));
 	rmdir($folder);
 	same(['', ''], array_map($get, ['a', 'a']), 'never, rather than always, without a temporary folder');

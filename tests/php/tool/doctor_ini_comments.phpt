@@ -57,6 +57,8 @@ $found = $examine(array_keys($expected));
 foreach (array_keys($expected) as $index => $line) {
 	check(preg_match($expected[$line], $found[$index + 1] ?? '') === 1, $line, found: $found);
 }
+$found = $examine(['redislock.retry_for = 5 # seconds'], 'REDISLOCK_TIMEOUTS=\'{"retry_for":2}\'');
+check(str_contains($found[1] ?? '', 'so PHP uses 10'), "an application's value is not taken for PHP's", found: $found);
 done();
 --EXPECT--
-15 checks passed
+17 checks passed

@@ -18,7 +18,13 @@ foreach ([$file, '/dev/zero'] as $path) {
 	$ran = tool(['ls', '--servers-file', $path]);
 	check($ran['status'] === 64 && preg_match('~longer than 1 MiB(?!.*secret)~s', $ran['err']) === 1, $path, ran: $ran);
 }
+
+file_put_contents($file, str_pad('redislock.servers = "redis://:', 1024 * 1024 + 20, 'secret') . '@127.0.0.1:1"');
+$php = php_command() . ' -c ' . escapeshellarg($file);
+$said = (string) shell_exec("env -u REDISLOCK_SERVERS $php " . escapeshellarg(tool_program()) . ' ls 2>&1');
+check(str_contains($said, 'the list of Redis servers is longer than 1 MiB'), 'in php.ini', said: $said);
+check(str_contains((string) shell_exec("$php --ri redislock"), '(not a valid DSN)'), 'phpinfo() does not parse it');
 unlink($file);
 done();
 --EXPECT--
-3 checks passed
+5 checks passed
