@@ -33,8 +33,7 @@ differences() { diff <(sort "$3") <(sort "$4") | sed -n "s|^<|$1:|p; s|^>|$2:|p"
 runs_cover_everything() (
 	local script name
 	unset TEST_LONG
-	work=$work/runs full=yes filter='' selected=() matrix=yes matrix_parts=() only_programs=''
-	mkdir -p "$work"
+	full=yes filter='' selected=() matrix=yes matrix_parts=() only_programs=''
 	list_selected >"$work/whole"
 	matrix=''
 	for script in run nightly; do
