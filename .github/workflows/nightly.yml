@@ -19,7 +19,7 @@ jobs:
           - groups: scenarios
           - groups: old-tests
           - groups: install demo tooling
-          - groups: schedules valgrind sweep fuzz
+          - groups: endurance schedules valgrind sweep fuzz
           - groups: matrix:no-tls matrix:zts matrix:valgrind matrix:arm64
           - groups: matrix:debian-13-packages
           - groups: matrix:newest

@@ -15,7 +15,7 @@ define_part() {
 }
 
 define_part phpt       'timed docs tree phpt ops harness polyfill'
-define_part sanitizers 'unit asan coverage'
+define_part sanitizers 'unit asan coverage endurance'
 define_part linters    'lint tooling'
 define_part simulation 'simulation schedules'
 define_part sweep      'sweep'

@@ -56,14 +56,22 @@ asan_is_not_enough() {
 		grep -qE '(TEST|SKIP)_ASAN|FATAL_ERROR|memory_(get|limit)' "$1"
 }
 
+# These run thousands of rounds. In a full run they are the group "endurance", and the other platforms leave them out.
+endurance_tests='/endurance/|/(random_rounds|foreign_replies|hung_node_no_growth|order_64_processes)\.'
+
 # is_chosen VARIANT PART FILE: whether this PHPT runs. PART is timed, untimed, beside-asan (untimed, and only what
-# the run under the sanitizers does not show) or all.
+# the run under the sanitizers does not show), endurance or all.
 is_chosen() {
 	local variant=$1 part=$2 file=$3 name=${3##*/tests/php/}
 	[[ $name != deployments/* || -n ${TEST_DEPLOYMENTS:-} ]] || return 1
 	[[ -z ${TEST_WITHOUT:-} || ! tests/php/$name =~ $TEST_WITHOUT ]] || return 1
 	if [[ -n ${TEST_SLOW:-} && ! $name =~ $TEST_SLOW ]] && grep -qF skipif_slow.inc "$file"; then return 1; fi
 	if [ -n "${everyday:-}" ] && grep -qxF "$name" "$root/tests/slowest"; then return 1; fi
+	if [[ /$name =~ $endurance_tests ]]; then
+		[[ $part == @(timed|endurance) || -z ${has_endurance_group:-} ]] || return 1
+	elif [ "$part" = endurance ]; then
+		return 1
+	fi
 	case $part in
 		timed) is_timed "$file" || return 1 ;;
 		untimed) ! is_timed "$file" || return 1 ;;
