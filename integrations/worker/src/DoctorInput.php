@@ -18,8 +18,8 @@ final class DoctorInput
 	 */
 	private const SHORT_TTL = 6.0;
 
-	/** Beside one of these commands, "doctor" is an argument, such as the name of a lock. */
-	private const OTHER_COMMANDS = [
+	/** The CLI's other commands. Beside one of these, "doctor" is an argument, such as the name of a lock. */
+	public const OTHER_COMMANDS = [
 		'bench', 'help', 'inspect', 'ls', 'quorum-init', 'raise-fence', 'release', 'run', 'top', 'watch',
 	];
 

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Audit;
 
 use Closure;
+use RedisLock\Worker\ClientSettings;
 use RedisLock\Worker\DoctorInput;
 use Throwable;
 
@@ -46,7 +47,7 @@ final class DoctorOptions
 	private function timeouts(): array
 	{
 		try {
-			$values = OwnClient::describe(($this->client)());
+			$values = ClientSettings::of(($this->client)());
 		} catch (Throwable) {
 			return [];
 		}

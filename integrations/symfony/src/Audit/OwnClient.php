@@ -8,6 +8,7 @@ use RedisLock\Client;
 use RedisLock\Symfony\ClientFactory;
 use RedisLock\Symfony\Dsn;
 use RedisLock\Symfony\Writes\Prefix;
+use RedisLock\Worker\ClientSettings;
 use RedisLock\Worker\Host;
 use RedisLock\Worker\Report;
 
@@ -18,35 +19,6 @@ use RedisLock\Worker\Report;
  */
 final class OwnClient
 {
-	/** Each setting, with its name in the dump of a client. */
-	private const FIELDS = [
-		'prefix' => 'prefix',
-		'connect_timeout' => 'connectTimeout',
-		'timeout' => 'timeout',
-		'retry_for' => 'retryFor',
-		'persistent' => 'persistent',
-	];
-
-	/**
-	 * Reads a client's dump, which also works for a client from the application's own factory. The polyfill's
-	 * dump is empty, so its clients never differ.
-	 *
-	 * @return array<string, string> by setting. The addresses in "dsn" have no credentials
-	 */
-	public static function describe(object $client): array
-	{
-		$dump = $client instanceof Client ? print_r($client, true) : '';
-		preg_match_all('~\[\d+\] => \w+://(?:[^/\n]*@)?(.*)~', $dump, $servers);
-		sort($servers[1]);
-		$values = ['dsn' => implode(', ', $servers[1])];
-		foreach (self::FIELDS as $name => $field) {
-			if (preg_match("~^    \[$field\] => (.*)$~m", $dump, $match) === 1) {
-				$values[$name] = $match[1];
-			}
-		}
-		return $values;
-	}
-
 	/**
 	 * @param bool $forTool also where only `bin/console redislock` differs from the client. That command does not
 	 *        adopt the client's values, because the lock of `run` would move in the middle of a deployment
@@ -55,18 +27,21 @@ final class OwnClient
 	public static function reports(Client $client, Settings $settings, bool $forTool): array
 	{
 		$dsn = $settings->dsn();
-		$asked = array_map($settings->get(...), array_combine(array_keys(self::FIELDS), array_keys(self::FIELDS)));
+		$names = array_keys(ClientSettings::ARGUMENTS);
+		$asked = array_map($settings->get(...), array_combine($names, $names));
 		$asked['prefix'] ??= Dsn::parse($dsn)->prefix();
-		$actual = self::describe($client);
-		$expected = self::describe(ClientFactory::create($dsn, ...array_values($asked)));
-		$asked['dsn'] = $dsn === '' ? null : $dsn;
+		$actual = ClientSettings::of($client);
+		$expected = ClientSettings::of(ClientFactory::create($dsn, ...array_values($asked)));
+		// A test that asks for a fake would reach the real servers.
+		$expected += $dsn === 'in-memory' ? ['servers' => $dsn] : [];
+		$asked['servers'] = $dsn === '' ? null : $dsn;
 		$variable = Host::variable('REDISLOCK_PREFIX');
 		if ($forTool && $asked['prefix'] === null && $variable !== false) {
 			$expected['prefix'] = $variable;
 		}
 		$reports = [];
 		foreach (array_diff_assoc(array_intersect_key($actual, $expected), $expected) as $name => $value) {
-			if ($asked[$name] !== null || ($forTool && in_array($name, ['dsn', 'prefix'], true))) {
+			if ($asked[$name] !== null || ($forTool && in_array($name, ['servers', 'prefix'], true))) {
 				$reports[] = self::report($name, $value, $expected[$name]);
 			}
 		}
@@ -85,7 +60,7 @@ final class OwnClient
 	private static function report(string $name, string $actual, string $expected): Report
 	{
 		return match ($name) {
-			'dsn' => new Report(
+			'servers' => new Report(
 				'servers-differ',
 				"the application's own Client ignores redislock.dsn, so bin/console redislock uses other servers",
 				"The client has \"$actual\", and the command \"$expected\". Give both the same address, "
@@ -100,7 +75,8 @@ final class OwnClient
 			default => new Report(
 				'setting-ignored',
 				"redislock.$name does not apply to the application's own Client",
-				'Pass the value as the argument $' . self::FIELDS[$name] . ' of that service, or remove the setting.',
+				'Pass the value as the argument $' . ClientSettings::ARGUMENTS[$name]
+					. ' of that service, or remove the setting.',
 			),
 		};
 	}

@@ -8,11 +8,11 @@ use Closure;
 use RedisLock\Client;
 use RedisLock\Symfony\Audit\Audit;
 use RedisLock\Symfony\Audit\DoctorOptions;
-use RedisLock\Symfony\Audit\OwnClient;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Support\Log;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RedisLock\Symfony\Tests\Unlocked\Kernel;
+use RedisLock\Worker\ClientSettings;
 use RedisLock\Worker\Report;
 use ReflectionProperty;
 use SessionHandlerInterface;
@@ -88,7 +88,7 @@ final class Scene
 	public function clientSetting(string $name): string
 	{
 		$client = (fn () => (fn () => $this->client())->call($this->store))->call($this->lock());
-		return OwnClient::describe($client)[$name];
+		return ClientSettings::of($client)[$name];
 	}
 
 	public function semaphore(): bool
