@@ -239,6 +239,18 @@ final class FakeClientTest extends TestCase
 	}
 
 	#[DataProvider('kinds')]
+	public function testAnExceptionReplacesTheControlCharactersOfAName(string $kind): void
+	{
+		$client = $this->client($kind);
+		[$holder, $other] = [$client->lock("a\nb"), $client->lock("a\nb")];
+		$holder->acquire();
+		$refused = $this->assertThrows(NotAcquiredException::class, fn () => $other->synchronized(fn () => null));
+		$this->assertStringContainsString('"a?b"', $refused->getMessage());
+		$lost = $this->assertThrows(LostException::class, $other->assertHeld(...));
+		$this->assertStringContainsString('"a?b"', $lost->getMessage());
+	}
+
+	#[DataProvider('kinds')]
 	public function testASetTakesAllOrNone(string $kind): void
 	{
 		$client = $this->client($kind);
