@@ -56,6 +56,12 @@ final class TimeLimit
 		return new self($timeout, $isOpen, $redelivery, !$isOpen && $own === null && $ofOuter === null);
 	}
 
+	/** Returns a limit that can only lengthen a lock, because it does not end the renewal. */
+	public function asOpen(): self
+	{
+		return new self($this->timeout, true, $this->redelivery);
+	}
+
 	/** For how long a lease of this length is renewed, if the limit is not open. The timeout comes first if it can. */
 	public function renewal(float $lease): float
 	{
