@@ -4,7 +4,11 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Ignored;
 
+use Illuminate\Broadcasting\BroadcastEvent;
 use Illuminate\Contracts\Config\Repository;
+use Illuminate\Events\CallQueuedListener;
+use Illuminate\Mail\SendQueuedMailable;
+use Illuminate\Notifications\SendQueuedNotifications;
 use RedisLock\Laravel\Middleware\Terms;
 use RedisLock\Laravel\Settings;
 use RedisLock\Laravel\Writes\Databases;
@@ -32,7 +36,7 @@ final class JobReports
 			}
 		}
 		if ($terms->isSharedWithDefaultWrites() && Databases::isOn('fence_writes')) {
-			Reporter::log(self::sharedLock(get_debug_type($job)));
+			Reporter::log(self::sharedLock(self::nameOf($job)));
 		}
 	}
 
@@ -79,9 +83,24 @@ final class JobReports
 	{
 		return new Report(
 			'option-ignored',
-			'interruptAfter() and redislock.fenced.grace are ignored for ' . get_debug_type($job) . ", because $reason",
+			'interruptAfter() and redislock.fenced.grace are ignored for ' . self::nameOf($job) . ", because $reason",
 			'Call Fenced::checkpoint() between the steps of the job, so that it stops when it has lost its lock.',
 		);
+	}
+
+	/**
+	 * Returns the application's own class, even if Laravel has wrapped it in a job. The job's displayName() is no use
+	 * here, because it may contain an ID, and every job would then make a new report.
+	 */
+	public static function nameOf(object $job): string
+	{
+		return match (true) {
+			$job instanceof CallQueuedListener => $job->class,
+			$job instanceof SendQueuedMailable => get_debug_type($job->mailable),
+			$job instanceof SendQueuedNotifications => get_debug_type($job->notification),
+			$job instanceof BroadcastEvent => get_debug_type($job->event),
+			default => get_debug_type($job),
+		};
 	}
 
 	/** @param 'wait'|'grace' $setting */

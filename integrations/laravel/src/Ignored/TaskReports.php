@@ -82,10 +82,16 @@ final class TaskReports
 		);
 	}
 
-	/** @param string|null $name a cache store; null: the default one */
+	/** Whether the middleware is in the job's payload, as it is for listeners, mailables and notifications. */
+	public static function carriesWithoutOverlapping(Job $job): bool
+	{
+		return str_contains((string) ($job->payload()['data']['command'] ?? ''), 'Middleware\WithoutOverlapping"');
+	}
+
+	/** @param string|null $name a cache store; null or empty: the default one */
 	public static function ofStore(?string $name): ?Report
 	{
-		$name ??= (string) config('cache.default');
+		$name = $name ?: (string) config('cache.default');
 		return self::isOurs($name) || Reporter::isDevelopment() ? null : self::because(
 			"the driver of the cache store \"$name\" is not \"redislock\"",
 			'Set CACHE_STORE, or for the scheduler SCHEDULE_CACHE_STORE, to a store with that driver',
@@ -128,19 +134,18 @@ final class TaskReports
 
 	private static function isOurs(?string $store): bool
 	{
-		return config('cache.stores.' . ($store ?? config('cache.default')) . '.driver') === 'redislock';
+		return config('cache.stores.' . ($store ?: config('cache.default')) . '.driver') === 'redislock';
 	}
 
 	/** None of our code runs for a lock in another store, and calling middleware() once more could have side effects. */
 	private static function seemsToUseWithoutOverlapping(Job $job): bool
 	{
-		$data = $job->payload()['data'] ?? null;
-		$class = (string) ($data['commandName'] ?? '');
+		$class = (string) ($job->payload()['data']['commandName'] ?? '');
 		$method = method_exists($class, 'middleware') ? new ReflectionMethod($class, 'middleware') : null;
 		$file = (string) $method?->getFileName();
 		$code = is_file($file) ? php_strip_whitespace($file) : '';
 		// A Fenced job may use that class only to get its old lock name.
 		return preg_match('/new [\w\\\\]*WithoutOverlapping\b/', $code) === 1 && !str_contains($code, 'getLockKey')
-			|| str_contains((string) ($data['command'] ?? ''), 'Middleware\WithoutOverlapping"');
+			|| self::carriesWithoutOverlapping($job);
 	}
 }
