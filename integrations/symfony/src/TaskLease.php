@@ -7,6 +7,9 @@ use RedisLock\LockProvider;
 use RedisLock\Mutex;
 use RedisLock\MutexFactory;
 use RedisLock\Worker\Report;
+use RedisLock\Worker\Uninterrupted;
+use Symfony\Component\Lock\LockInterface;
+use Symfony\Component\Lock\PersistingStoreInterface;
 use Symfony\Component\Scheduler\Generator\Checkpoint;
 
 /**
@@ -26,11 +29,15 @@ final class TaskLease
 	) {
 	}
 
-	/** Both use the application's ordinary factory, so only the call stack tells their locks from others. */
-	public static function ofCaller(float $seconds): ?self
+	/**
+	 * Both use the application's ordinary factory, so only the call stack tells their locks from others.
+	 *
+	 * @param bool $throughWrappers also find a task that calls through other locks and stores
+	 */
+	public static function ofCaller(float $seconds, bool $throughWrappers = false): ?self
 	{
 		$file = '';
-		foreach (debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, 8) as $frame) {
+		foreach (debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, $throughWrappers ? 24 : 8) as $frame) {
 			$class = $frame['class'] ?? '';
 			if ($class === Checkpoint::class) {
 				return new self($seconds, 'Scheduler', false);
@@ -40,7 +47,7 @@ final class TaskLease
 				return new self($seconds, explode("\0", $class)[0], true);
 			}
 			$ours = in_array($class, [self::class, LockStore::class, FencingLock::class], true);
-			if (!$ours && !is_a($class, LockFactory::class, true)) {
+			if (!$ours && !is_a($class, LockFactory::class, true) && !($throughWrappers && self::isWrapper($class))) {
 				break;
 			}
 			$file = $frame['file'] ?? '';
@@ -62,6 +69,22 @@ final class TaskLease
 		return new Report('setting-ignored', $what, 'Remove that argument from createLock().');
 	}
 
+	public static function behindWrapper(): Report
+	{
+		return new Report(
+			'setting-ignored',
+			'task_lease does not apply to the lock of a schedule or command that comes from a decorator, '
+				. "a combined store or Symfony's own LockFactory",
+			'Take that lock directly from the factory of a framework.lock resource that has a single store.',
+		);
+	}
+
+	public static function behindFactory(): Report
+	{
+		$what = "task_lease only renews a command's lock until its TTL ends, because its factory is decorated";
+		return new Report('setting-ignored', $what, 'Give the command the factory without the decorator.');
+	}
+
 	/** A lock that lasts $ttl seconds if this process does. */
 	public function lock(MutexFactory $client, string $name, float $ttl): Mutex
 	{
@@ -69,5 +92,12 @@ final class TaskLease
 		return $client instanceof LockProvider
 			? $client->lock($name, $lease, false, $renewFor, $this->label)
 			: $client->lock($name, $lease, false, $renewFor);
+	}
+
+	private static function isWrapper(string $class): bool
+	{
+		return $class === Uninterrupted::class
+			|| is_a($class, LockInterface::class, true)
+			|| is_a($class, PersistingStoreInterface::class, true);
 	}
 }

@@ -6,8 +6,10 @@ namespace RedisLock\Symfony\Tests;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Client;
+use RedisLock\Symfony\FencingLock;
 use RedisLock\Symfony\LockFactory;
 use RedisLock\Symfony\LockStore;
+use RedisLock\Symfony\Tests\Matrix\Scene;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Child;
 use RedisLock\Symfony\Tests\Support\Eventually;
@@ -16,6 +18,7 @@ use RedisLock\Symfony\Tests\Support\Redis;
 use stdClass;
 use Symfony\Component\Clock\MockClock;
 use Symfony\Component\Console\Command\LockableTrait;
+use Symfony\Component\Lock\LockFactory as SymfonyLockFactory;
 use Symfony\Component\Scheduler\Generator\MessageGenerator;
 use Symfony\Component\Scheduler\RecurringMessage;
 use Symfony\Component\Scheduler\Schedule;
@@ -106,6 +109,30 @@ final class TaskLeaseTest extends TestCase
 		$this->assertTrue($other->acquireWithin(30.0));
 		$other->release();
 		array_map(fn ($node) => $node->kill(), $nodes);
+	}
+
+	#[Group('with-the-extension')]
+	#[Group('since-symfony-7')]
+	public function testACommandWithADecoratedFactoryIsReported(): void
+	{
+		Scene::forgetReports();
+		$locks = new LockFactory(new LockStore(Redis::shared()->client(10.0), taskLease: 60.0));
+		$locks->setLogger($log = new Log());
+		$decorated = new class ($locks) extends SymfonyLockFactory {
+			public function __construct(private readonly LockFactory $inner)
+			{
+			}
+
+			public function createLock(string $resource, ?float $ttl = 300.0, bool $autoRelease = true): FencingLock
+			{
+				return $this->inner->createLock($resource, $ttl, $autoRelease);
+			}
+		};
+		$this->assertTrue(self::command($locks)->lock('direct'));
+		$this->assertSame(1, self::scheduler($decorated->createLock('schedule'))());
+		$this->assertNull($log->first('task_lease'));
+		$this->assertTrue(self::command($decorated)->lock('decorated'));
+		$this->assertNotNull($log->first('its factory is decorated'));
 	}
 
 	public function testAnInvalidLease(): void

@@ -9,6 +9,7 @@ use RedisLock\Symfony\Messenger\Locked;
 use RedisLock\Symfony\Messenger\LockedMessage;
 use RedisLock\Symfony\Messenger\LockStamp;
 use Symfony\Component\Console\Command\Command;
+use Symfony\Component\Lock\LockInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Handler\Acknowledger;
 use Symfony\Component\Messenger\Handler\BatchHandlerInterface;
@@ -77,6 +78,59 @@ final class Unimported extends Job
 #[Locked('a')]
 final class Outgoing
 {
+}
+
+/** Another application handles it too. It cannot be autowired, so it is no service. */
+#[Locked('order:{id}')]
+final class Shipment
+{
+	public function __construct(public readonly int $id)
+	{
+	}
+}
+
+final class Reminder
+{
+	public function __construct(public readonly Shipment $shipment)
+	{
+	}
+}
+
+final class TracedLock implements LockInterface
+{
+	public function __construct(private readonly LockInterface $lock)
+	{
+	}
+
+	public function acquire(bool $blocking = false): bool
+	{
+		return $this->lock->acquire($blocking);
+	}
+
+	public function refresh(?float $ttl = null): void
+	{
+		$this->lock->refresh($ttl);
+	}
+
+	public function isAcquired(): bool
+	{
+		return $this->lock->isAcquired();
+	}
+
+	public function release(): void
+	{
+		$this->lock->release();
+	}
+
+	public function isExpired(): bool
+	{
+		return $this->lock->isExpired();
+	}
+
+	public function getRemainingLifetime(): ?float
+	{
+		return $this->lock->getRemainingLifetime();
+	}
 }
 
 final class Handler
