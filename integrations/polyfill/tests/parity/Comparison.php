@@ -84,6 +84,12 @@ final class Comparison
 				&& in_array(false, $results, true)
 				&& [$extension->held, $extension->stored] === [$polyfill->held, $polyfill->stored]
 				=> 'may throw in one and return `false` in the other',
+			// The same, with a fault that makes the leases expire only for the one that has met it.
+			in_array($step->call, ['release', 'destroy', 'returns', 'throws'], true)
+				&& ($extension->fates === []) !== ($polyfill->fates === [])
+				&& in_array(Fault::REPLY_LOST_AND_EXPIRY, [...$extension->fates, ...$polyfill->fates], true)
+				&& $results[0] === $results[1] && $extension->held === $polyfill->held
+				=> 'clean up after a lost reply at different times',
 			$step->call === 'release' && $this->hasUncertainAttach && $results === [false, false]
 				&& $extension->held === $polyfill->held
 				=> 'may leave a permit to the destructor',
