@@ -27,6 +27,5 @@ foreach ($calls as $what => $call) {
 	}
 }
 done();
-?>
 --EXPECT--
 4 checks passed
