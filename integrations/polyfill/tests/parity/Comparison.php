@@ -62,6 +62,9 @@ final class Comparison
 		[$step, $results] = [$extension->step, [$extension->result, $polyfill->result]];
 		$isSet = $this->program->isSet($extension->subject);
 		$isStillHeld = isset($extension->held[$extension->subject ?? '']);
+		$hasOneMetFault = ($extension->fates === []) !== ($polyfill->fates === []);
+		// This fault empties Redis, but only for an implementation that meets it.
+		$hasExpired = in_array(Fault::REPLY_LOST_AND_EXPIRY, [...$extension->fates, ...$polyfill->fates], true);
 		return match (true) {
 			$step->call === 'checkpoint' && $results[1] === null && str_starts_with("$results[0]", 'LostException')
 				=> 'throw again for one second after it has thrown',
@@ -80,14 +83,10 @@ final class Comparison
 				&& ($extension->hasUnansweredCommand() || $step->call === 'renew' && $extension->result !== true)
 				=> 'sends the commands of a lock set one at a time',
 			// One of them has had nothing left to release, and has not met the fault.
-			$step->call === 'release' && ($extension->fates === []) !== ($polyfill->fates === [])
-				&& in_array(false, $results, true)
-				&& [$extension->held, $extension->stored] === [$polyfill->held, $polyfill->stored]
+			$step->call === 'release' && $hasOneMetFault && in_array(false, $results, true)
+				&& $extension->held === $polyfill->held && ($extension->stored === $polyfill->stored || $hasExpired)
 				=> 'may throw in one and return `false` in the other',
-			// The same, with a fault that makes the leases expire only for the one that has met it.
-			in_array($step->call, ['release', 'destroy', 'returns', 'throws'], true)
-				&& ($extension->fates === []) !== ($polyfill->fates === [])
-				&& in_array(Fault::REPLY_LOST_AND_EXPIRY, [...$extension->fates, ...$polyfill->fates], true)
+			in_array($step->call, ['release', 'destroy', 'returns', 'throws'], true) && $hasOneMetFault && $hasExpired
 				&& $results[0] === $results[1] && $extension->held === $polyfill->held
 				=> 'clean up after a lost reply at different times',
 			$step->call === 'release' && $this->hasUncertainAttach && $results === [false, false]
