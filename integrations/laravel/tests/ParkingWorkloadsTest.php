@@ -47,6 +47,8 @@ final class ParkingWorkloadsTest extends ContendedQueueTestCase
 
 	private int $fullWaits = 0;
 
+	private int $expectedWaits = 0;
+
 	private int $deliveries = 0;
 
 	/** @var list<string> */
@@ -67,6 +69,7 @@ final class ParkingWorkloadsTest extends ContendedQueueTestCase
 	{
 		$this->useQueue($queue);
 		$this->freezeSecond();
+		$this->expectedWaits = $waits;
 		$names = array_map(fn ($number) => "lock $number", range(1, $locks));
 		$ids = array_map(strval(...), range(0, $jobs - 1));
 		$backlog = array_map(fn ($id) => (new PlainJob($id))->through([Fenced::writes($names[$id % $locks])]), $ids);
@@ -126,6 +129,8 @@ final class ParkingWorkloadsTest extends ContendedQueueTestCase
 				$this->fullWaits++;
 				$endRequests();
 			});
+			// Each full wait takes real time, so a fault must not go on for the whole backlog.
+			$this->assertLessThanOrEqual($this->expectedWaits, $this->fullWaits, 'too many full waits');
 			$endRequests();
 			$this->travel(self::DELIVERY_MS)->milliseconds();
 			array_push($this->done, ...$this->jobsThatSaid());
