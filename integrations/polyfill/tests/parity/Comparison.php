@@ -25,7 +25,7 @@ final class Comparison
 		foreach ($run as $i => $outcome) {
 			[$extension, $call] = [$expected[$i], $outcome->step->call];
 			if ((string) $outcome !== (string) $extension) {
-				$words = $this->isFake ? $this->explainFake($extension, $outcome) : null;
+				$words = $this->isFake ? $this->explainFake($extension, $outcome, $expected[$i - 1] ?? null) : null;
 				return [$i, $words ?? $this->explain($extension, $outcome)];
 			}
 			if ($call === 'downgrade' && $outcome->result === 'ServerException') {
@@ -39,7 +39,7 @@ final class Comparison
 		return null;
 	}
 
-	private function explainFake(Outcome $extension, Outcome $fake): ?string
+	private function explainFake(Outcome $extension, Outcome $fake, ?Outcome $before): ?string
 	{
 		$results = [$extension->result, $fake->result];
 		return match (true) {
@@ -53,6 +53,9 @@ final class Comparison
 					&& ($fake->stored['x'][0]['token'] ?? null) === 'minHold',
 				default => false,
 			} => 'Redis may take it for a repeat',
+			$this->hasTwins && $fake->step->call === 'renew' && $results === [false, true]
+				&& !isset($before->held[$fake->subject])
+				=> 'lets it renew the lock where Redis may refuse',
 			default => null,
 		};
 	}
