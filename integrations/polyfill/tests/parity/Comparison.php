@@ -10,6 +10,8 @@ final class Comparison
 	/** Two objects have held a lock with one owner token. */
 	private bool $hasTwins = false;
 	private bool $hasUncertainAttach = false;
+	/** An attach() has shortened the longest lease of a lock that had several holders. */
+	private bool $hasShortenedLease = false;
 
 	public function __construct(private readonly Program $program, private readonly bool $isFake)
 	{
@@ -35,6 +37,10 @@ final class Comparison
 			$tokens = array_filter(array_column($outcome->held, 'token'));
 			$this->hasTwins = $this->hasTwins || array_unique($tokens) !== $tokens;
 			$this->hasUncertainAttach = $this->hasUncertainAttach || $call === 'attach' && $outcome->hasFailed();
+			if ($call === 'attach' && $i > 0 && count($outcome->stored['x'] ?? []) > 1) {
+				$longest = fn (Outcome $state) => max([0, ...array_column($state->stored['x'], 'remaining')]);
+				$this->hasShortenedLease = $this->hasShortenedLease || $longest($outcome) < $longest($run[$i - 1]);
+			}
 		}
 		return null;
 	}
@@ -56,6 +62,9 @@ final class Comparison
 			$this->hasTwins && $fake->step->call === 'renew' && $results === [false, true]
 				&& !isset($before->held[$fake->subject])
 				=> 'lets it renew the lock where Redis may refuse',
+			$this->hasShortenedLease && in_array($results, [[null, 'fence'], ['NotAcquiredException', 'fence']], true)
+				&& $extension->stored['x'] === []
+				=> 'may keep writers out until the old lease would have ended',
 			default => null,
 		};
 	}
