@@ -483,6 +483,20 @@ final class FencedTest extends QueueTestCase
 		$this->assertGreaterThan(1, count(array_unique(array_slice($delays, 4))), 'jobs do not all return together');
 	}
 
+	public function testReleaseAfterTakesADate(): void
+	{
+		$this->freezeTime();
+		foreach ([
+			[[120], [now()->addMinutes(2)]],
+			[[120], [new \DateInterval('PT2M')]],
+			[[120, 600], [now()->addMinutes(2)->toDateTimeImmutable(), 600]],
+			[[30, 30], [now()->addMinutes(2), 30]],
+			[[1], [now()->subMinute()]],
+		] as [$seconds, $date]) {
+			$this->assertEquals((new Fenced('a'))->releaseAfter(...$seconds), (new Fenced('a'))->releaseAfter(...$date));
+		}
+	}
+
 	public function testWrongUse(): void
 	{
 		foreach ([
