@@ -48,7 +48,7 @@ final class ArrayStoreTest extends ApplicationTestCase
 	{
 		$run = fn () => (new Fenced('a'))->handle(new \stdClass(), fn () => 'ran');
 		$this->assertSame('ran', $run());
-		$this->app['env'] = 'production';
+		$this->useEnvironment('production');
 		$this->assertThrows($run, LogicException::class, 'its driver is not "redislock"');
 		$this->app->forgetInstance('cache');
 		Cache::clearResolvedInstances();

@@ -543,7 +543,7 @@ final class FencedTest extends QueueTestCase
 		} catch (LogicException $problem) {
 			$this->assertStringContainsString('InteractsWithQueue', $problem->getMessage());
 		}
-		$this->app['env'] = 'production';
+		$this->useEnvironment('production');
 		$this->expectException(LogicException::class);
 		$this->expectExceptionMessage('"array"');
 		(new Fenced('a'))->onStore('array')->handle(new \stdClass(), fn () => null);

@@ -110,7 +110,7 @@ final class OnceInTestsTest extends ApplicationTestCase
 
 	public function testOutsideOfTestsHandleNeedsItsMiddleware(): void
 	{
-		$this->app['env'] = 'local';
+		$this->useEnvironment('local');
 		$this->expectException(CannotFenceException::class);
 		$this->job('1')->handle();
 	}

@@ -162,7 +162,7 @@ final class StoreTest extends ApplicationTestCase
 	{
 		config(['cache.default' => 'database', 'cache.stores.database' => ['driver' => 'database', 'table' => 'cache']]);
 		$this->assertStringContainsString('a RedisLock\Testing\FakeClient, or set CACHE_STORE=redislock in phpunit.xml', $this->complaint(null));
-		$this->app['env'] = 'production';
+		$this->useEnvironment('production');
 		foreach ([
 			'"database" cannot create this lock because its driver is not "redislock". Set CACHE_STORE=redislock in .env, or REDISLOCK_STORE=redislock if' => null,
 			'"stock" cannot create this lock because its driver is not "redislock". Use one of the stores with that driver: redislock, dead' => 'stock',

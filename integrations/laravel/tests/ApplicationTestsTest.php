@@ -1,0 +1,126 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use Illuminate\Log\Events\MessageLogged;
+use Illuminate\Support\Facades\Log;
+use Mockery;
+use PHPUnit\Framework\Attributes\TestWith;
+use Psr\Log\AbstractLogger;
+use Psr\Log\LoggerInterface;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
+use RedisLock\Laravel\Tests\Support\Process;
+use RedisLock\Worker\Report;
+use ReflectionProperty;
+use stdClass;
+
+/** An application's own tests pretend to be in production, and replace the logger. */
+final class ApplicationTestsTest extends ApplicationTestCase
+{
+	private string $appEnv = 'testing';
+
+	protected function environment(): array
+	{
+		return parent::environment() + ['APP_ENV' => $this->appEnv, 'CACHE_STORE' => 'array'];
+	}
+
+	#[TestWith(['binding'])]
+	#[TestWith(['detectEnvironment'])]
+	#[TestWith(['boot'])]
+	public function testATestThatPretendsToBeInProductionRunsAFencedJob(string $way): void
+	{
+		$this->appEnv = 'production';
+		match ($way) {
+			'binding' => $this->app['env'] = 'production',
+			'detectEnvironment' => $this->app->detectEnvironment(fn () => 'production'),
+			'boot' => $this->refreshApplication(),
+		};
+		$this->assertTrue($this->app->isProduction());
+		$this->assertSame('ran', (new Fenced('a'))->handle(new stdClass(), fn () => 'ran'));
+	}
+
+	#[TestWith(['testing', 'ran'])]
+	#[TestWith(['production', 'LogicException'])]
+	public function testWithoutPhpUnitItDependsOnHowTheProcessWasStarted(string $environment, string $outcome): void
+	{
+		$this->appEnv = $environment;
+		$process = $this->phpProcess('-r', Process::EVALUATE, <<<'PHP'
+			app()['env'] = 'production';
+			$run = fn () => (new RedisLock\Laravel\Fenced('a'))->handle(new stdClass(), fn () => 'ran');
+			echo rescue($run, fn ($problem) => $problem::class, false);
+			PHP);
+		$this->assertSame(0, $process->wait());
+		$this->assertSame($outcome, $process->output());
+	}
+
+	#[TestWith(['shouldReceive'])]
+	#[TestWith(['expects'])]
+	#[TestWith(['partialMock'])]
+	#[TestWith(['container'])]
+	#[TestWith(['createMock'])]
+	#[TestWith(['shouldReceive', 'production'])]
+	public function testAMockOnlyGetsTheWarningOfTheJob(string $way, string $environment = 'testing'): void
+	{
+		$this->app['env'] = $environment;
+		Log::clearResolvedInstance('log');
+		if ($way === 'createMock') {
+			Log::swap($mock = $this->createMock(LoggerInterface::class));
+			$mock->expects($this->once())->method('warning');
+		} else {
+			match ($way) {
+				'shouldReceive' => Log::shouldReceive('warning')->once(),
+				'expects' => Log::expects('warning'),
+				'partialMock' => Log::partialMock()->shouldReceive('warning')->once(),
+				'container' => $this->instance('log', Mockery::mock(LoggerInterface::class))->expects('warning'),
+			};
+		}
+		$this->runJobWithAReport();
+	}
+
+	public function testASpy(): void
+	{
+		$spy = Log::spy();
+		$this->runJobWithAReport();
+		$spy->shouldHaveReceived('warning')->once();
+	}
+
+	#[TestWith([true, 1])]
+	#[TestWith([false, 2])]
+	public function testAnotherLoggerOnlyCountsAsAFakeInATest(bool $isTest, int $count): void
+	{
+		if (!$isTest) {
+			$this->useEnvironment('production');
+			config(['cache.default' => 'redislock']);
+		}
+		Log::swap($logger = new class extends AbstractLogger {
+			public array $lines = [];
+
+			public function log($level, $message, array $context = []): void
+			{
+				$this->lines[] = $message;
+			}
+		});
+		$this->runJobWithAReport();
+		$this->assertCount($count, $logger->lines);
+	}
+
+	public function testTheRealLoggerGetsTheReport(): void
+	{
+		$lines = [];
+		Log::listen(function (MessageLogged $line) use (&$lines): void {
+			$lines[] = $line->message;
+		});
+		$this->runJobWithAReport();
+		$this->assertStringMatchesFormat('redislock: %sfence_writes is ignored%s|Slow', implode('|', $lines));
+	}
+
+	private function runJobWithAReport(): void
+	{
+		(new ReflectionProperty(Report::class, 'made'))->setValue(null, []);
+		config(['redislock.fence_writes' => true]);
+		(new Fenced('a'))->atMost(5)->handle(new stdClass(), fn () => Log::warning('Slow'));
+	}
+}
