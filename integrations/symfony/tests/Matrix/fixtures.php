@@ -74,6 +74,40 @@ final class Unimported extends Job
 {
 }
 
+#[namespace\Locked('a')]
+class UnimportedParent extends Job
+{
+}
+
+#[namespace\Locked('a')]
+trait UnimportedTrait
+{
+}
+
+#[namespace\Locked('a')]
+interface UnimportedInterface
+{
+}
+
+final class WithParent extends UnimportedParent
+{
+}
+
+final class WithTrait extends Job
+{
+	use UnimportedTrait;
+}
+
+final class WithInterface extends Job implements UnimportedInterface
+{
+}
+
+/** It takes the lock of its interface instead. */
+#[namespace\Locked('b')]
+final class UnimportedChild extends Job implements OfAccount
+{
+}
+
 /** Another application handles it. */
 #[Locked('a')]
 final class Outgoing
