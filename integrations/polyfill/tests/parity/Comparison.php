@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Parity;
 
-/** Compares a run with that of the extension. The strings here are the words of docs/polyfill.md for a difference. */
+/** Compares a run with that of the extension. The strings here quote README.md or docs/polyfill.md. */
 final class Comparison
 {
 	/** Two objects have held a lock with one owner token. */
