@@ -1,66 +1,76 @@
 <?php
 
 /*
- * An import that the next worker resumes where this one stopped. See docs/recipes.md#a-resumable-import.
+ * A CSV import that the next worker resumes where this one stopped. See docs/recipes.md#a-resumable-import.
  *
- * If Redis fails, renew() throws and the job ends. To ride out a short outage, catch FailureException and continue
- * while remaining() covers another step.
+ * Run it in the folder of an application that has installed redislock/pdo.
  */
 
 declare(strict_types=1);
 
-$db = new PDO('sqlite::memory:'); // use your database here
-$db->exec('CREATE TABLE import (
-	file VARCHAR(100) NOT NULL PRIMARY KEY,
-	digest CHAR(64) NOT NULL,
-	position INTEGER NOT NULL,
-	fence BIGINT NOT NULL
-)');
-$db->exec('CREATE TABLE line (text TEXT NOT NULL)');
+use RedisLock\Pdo\FenceGuard;
 
-/**
- * @param string $file a name that no other delivery has
- * @param list<string> $lines
- */
-function import(PDO $db, string $file, array $lines, callable $save): string
-{
-	if ($file === '' || strlen($file) > 100) {
-		throw new InvalidArgumentException('the name of the file must have 1 to 100 bytes');
-	}
-	$digest = hash('sha256', serialize($lines));
-	$lock = new RedisLock("import:$file", ttl: 30.0); // a step takes a second at most
-	$fence = $lock->acquire();
-	if ($fence === null) {
-		return 'another worker imports this file';
-	}
-	$db->prepare('INSERT INTO import VALUES (?, ?, 0, 0) ON CONFLICT (file) DO NOTHING')->execute([$file, $digest]);
-	// From here on the database refuses the workers before us.
-	$db->prepare('UPDATE import SET fence = ? WHERE file = ? AND fence < ?')->execute([$fence, $file, $fence]);
-	$find = $db->prepare('SELECT position FROM import WHERE file = ? AND digest = ?');
-	$find->execute([$file, $digest]);
-	$position = $find->fetchAll(PDO::FETCH_COLUMN)[0] ?? throw new RuntimeException("another file had the name $file");
-
-	$move = $db->prepare('UPDATE import SET position = ? WHERE file = ? AND fence = ?');
-	foreach (array_slice($lines, (int) $position, preserve_keys: true) as $index => $line) {
-		$db->beginTransaction();
-		try {
-			$move->execute([$index + 1, $file, $fence]);
-			if ($move->rowCount() !== 1) {
-				return 'another worker has taken over';
-			}
-			$save($db, $line); // the work of one step
-			$db->commit();
-		} finally {
-			if ($db->inTransaction()) {
-				$db->rollBack();
-			}
-		}
-		if (!$lock->renew()) {
-			return 'the lock is lost';
-		}
-	}
-	return 'all ' . count($lines) . ' lines are in';
+if (!class_exists(FenceGuard::class)) {
+	require getcwd() . '/vendor/autoload.php';
 }
 
-$save = fn (PDO $db, string $line) => $db->prepare('INSERT INTO line VALUES (?)')->execute([$line]);
-echo import($db, 'prices-2026-11-30.csv', ['apple 10', 'pear 12', 'plum 9'], $save), "\n";
+// Do not change this while an import is unfinished, because its recorded parts would then stand for other rows.
+const ROWS_PER_PART = 500;
+
+$db = new PDO('sqlite::memory:'); // use your database here
+// Create the tables once, in a migration. In every run, these statements could wait for a running import.
+RedisLock\Pdo\Schema::create($db);
+$db->exec('CREATE TABLE price (product VARCHAR(100) NOT NULL, cents INTEGER NOT NULL)');
+
+/** @return Generator<int, list<list<string|null>>> */
+function parts_of(string $path): Generator
+{
+	$file = fopen($path, 'r') ?: throw new RuntimeException("cannot open $path");
+	$rows = [];
+	while (($row = fgetcsv($file, escape: '')) !== false) {
+		if ($row !== [null]) { // an empty line
+			$rows[] = $row;
+		}
+		if (count($rows) === ROWS_PER_PART) {
+			yield $rows;
+			$rows = [];
+		}
+	}
+	if (!feof($file)) {
+		throw new RuntimeException("cannot read all of $path");
+	}
+	if ($rows !== []) {
+		yield $rows;
+	}
+}
+
+/**
+ * The name and the contents of the file identify an import. If either differs, the import starts at the first row, so
+ * the file must not change until it is finished.
+ *
+ * @param callable(PDO, list<string|null>): mixed $save writes one row
+ * @return int the number of rows that this run has imported
+ * @throws RedisLock\NotAcquiredException if another worker is running an import of this name
+ */
+function import(PDO $db, string $name, string $path, callable $save): int
+{
+	$digest = hash_file('sha256', $path) ?: throw new RuntimeException("cannot read $path");
+	$lock = new RedisLock("import:$name", ttl: 30.0, renewFor: 6 * 3600.0); // longer than the longest import
+
+	return $lock->synchronized(function (int $fence, RedisLock $lock) use ($db, $path, $digest, $save): int {
+		$guard = new FenceGuard($db);
+		$imported = 0;
+		foreach (parts_of($path) as $part => $rows) {
+			$lock->assertHeld();
+			$saveAll = fn () => array_map(fn (array $row) => $save($db, $row), $rows);
+			if ($guard->once($lock->name, $fence, "$lock->name:$digest:$part", $saveAll)) {
+				$imported += count($rows);
+			}
+		}
+		return $imported;
+	}, grace: INF);
+}
+
+$save = fn (PDO $db, array $row) => $db->prepare('INSERT INTO price VALUES (?, ?)')->execute($row);
+$path = "data:text/plain,apple,10\npear,12\nplum,9"; // use the path of your file here
+echo import($db, 'prices', $path, $save), " rows imported\n";

@@ -4,11 +4,11 @@
 
 declare(strict_types=1);
 
-// File => the text that it must print, and the checks that run after it.
+// File => the text that it must print, the checks that run after it, and what stands in for Composer's autoloader.
 const EXAMPLES = [
 	'cache.php' => ['computing: the 10 best sellers, again: the 10 best sellers', 'cache.inc'],
 	'double-submit.php' => ['payment-1 payment-1', 'request.inc'],
-	'import.php' => ['all 3 lines are in', 'import.inc'],
+	'import.php' => ['3 rows imported', 'import.inc', 'integrations/pdo/tests/docs.inc'],
 	'leader.php' => ['finished', 'leader.inc'],
 	'locked-transaction.php' => ['1 booking', 'commit.inc'],
 	'once-per-night.php' => ['done, done already, done already', 'once_per_night.inc'],
@@ -21,7 +21,8 @@ const EXAMPLES = [
 function block_of_example(string $file): Block
 {
 	$notes = EXAMPLES[basename($file)] ?? null;
-	$block = new Block('php', 1, $notes ? ['then' => "tests/system/docs/$notes[1]"] : [], file_get_contents($file));
+	$files = $notes ? array_filter(['then' => "tests/system/docs/$notes[1]", 'with' => $notes[2] ?? null]) : [];
+	$block = new Block('php', 1, $files, file_get_contents($file));
 	$block->expected = $notes ? [$notes[0]] : [];
 	$block->problem = $notes === null ? 'it has no notes in tests/system/docs/examples.inc' : null;
 	return $block;

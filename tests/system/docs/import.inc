@@ -1,37 +1,49 @@
 <?php
+
 /* The import of examples/import.php when its worker dies, loses its lock, or is overtaken. */
+
 declare(strict_types=1);
 
-$lines = ['a', 'b', 'c', 'd', 'e'];
-$saved = function () use ($db): string {
-	$all = implode($db->query('SELECT text FROM line')->fetchAll(PDO::FETCH_COLUMN));
-	$db->exec('DELETE FROM line');
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\StaleFenceException;
+
+/** Three parts, of which the last is short. */
+$csv = 'data:text/plain,' . implode("\n\n", array_map(fn (int $cents) => "a,$cents", range(1, 1200)));
+$saved = function () use ($db): array {
+	$all = $db->query('SELECT cents FROM price')->fetchAll(PDO::FETCH_COLUMN);
+	$db->exec('DELETE FROM price');
 	return $all;
 };
-/** Saves the lines, and at line c something happens. */
-$at_c = fn (callable $happens) => function (PDO $db, string $line) use ($save, $happens): void {
-	$save($db, $line);
-	$line !== 'c' || $happens($db);
+/** Saves the rows, and lets something happen in the second part. */
+$midway = fn (callable $happens) => function (PDO $db, array $row) use ($save, $happens): void {
+	$save($db, $row);
+	if ($row[1] === '700') {
+		$happens();
+	}
 };
 $saved();
 
-throws(DomainException::class, fn () => import($db, 'dies', $lines, $at_c(fn () => throw new DomainException('it dies'))), 'a worker dies');
-same(false, $db->inTransaction(), 'its step is rolled back');
-same('all 5 lines are in', import($db, 'dies', $lines, $save), 'the next one goes on');
-same('abcde', $saved(), 'each line is there once');
+$dies = $midway(fn () => throw new DomainException('it dies'));
+throws(DomainException::class, fn () => import($db, 'dies', $csv, $dies), 'a worker dies');
+same(false, $db->inTransaction(), 'its part is rolled back');
+same(700, import($db, 'dies', $csv, $save), 'the next one goes on');
+same(0, import($db, 'dies', $csv, $save), 'a finished import is not repeated');
+same(range(1, 1200), $saved(), 'each row is there once');
 
-throws(RuntimeException::class, fn () => import($db, 'dies', ['x'], $save), 'a new file of that name', 'another file');
-throws(InvalidArgumentException::class, fn () => import($db, '', $lines, $save), 'a file without a name');
+same(1, import($db, 'dies', 'data:text/plain,b,1', $save), 'a new file under that name is imported');
+same(0, import($db, 'empty', 'data:text/plain,', $save), 'an empty file');
+throws(RuntimeException::class, fn () => @import($db, 'missing', 'missing.csv', $save), 'a missing file', 'missing');
+$saved();
 
-same('the lock is lost', import($db, 'lost', $lines, $at_c(fn () => (new RedisLock\Client())->forceRelease('import:lost'))), 'the lock is lost');
-same('all 5 lines are in', import($db, 'lost', $lines, $save), 'the next one goes on');
-same('abcde', $saved(), 'each line is there once');
+$second = fn () => import($db, 'busy', $csv, $save);
+import($db, 'busy', $csv, $midway(fn () => throws(RedisLock\NotAcquiredException::class, $second, 'a second start')));
+same(range(1, 1200), $saved(), 'each row is there once');
 
-$overtaken = $at_c(fn (PDO $db) => $db->exec("UPDATE import SET fence = fence + 1000000 WHERE file = 'late'"));
-same('another worker has taken over', import($db, 'late', $lines, $overtaken), 'another worker has a larger fence');
-same('abc', $saved(), 'the late one writes no more');
+$loses = $midway(fn () => (new RedisLock\Client())->forceRelease('import:lost'));
+throws(RedisLock\LostException::class, fn () => import($db, 'lost', $csv, $loses), 'the lock is lost');
+import($db, 'lost', $csv, $save);
+same(range(1, 1200), $saved(), 'each row is there once');
 
-// As on PostgreSQL, where a step that catches a failed statement commits nothing.
-import($db, 'skips', $lines, $at_c(fn (PDO $db) => $db->exec('ROLLBACK; BEGIN')));
-import($db, 'skips', $lines, $save);
-same('abde', $saved(), 'a skipped line repeats no other');
+$overtaken = $midway(fn () => (new FenceGuard($db))->check('import:late', FenceGuard::MAX_FENCE));
+throws(StaleFenceException::class, fn () => import($db, 'late', $csv, $overtaken), 'another worker has taken over');
+same(range(1, 1000), $saved(), 'the late one writes no further part');

@@ -63,10 +63,10 @@ function examples(): iterable
 
 	yield new Example(
 		'examples/import.php',
-		['import:prices-2026-11-30.csv'],
-		'SELECT text FROM line ORDER BY text',
-		fn () => ['apple 10', 'pear 12'],
-		[", 'plum 9'" => ''],
+		['import:prices'],
+		'SELECT product FROM price ORDER BY product',
+		fn () => ['apple', 'pear'],
+		['\nplum,9' => '', 'ROWS_PER_PART = 500' => 'ROWS_PER_PART = 1'],
 	);
 	yield new Example(
 		'examples/once-per-night.php',
