@@ -6,6 +6,9 @@
  *
  * If the worker dies or pauses before the INSERT, the next request calls the provider with the same idempotency key,
  * and gets the first payment back.
+ *
+ * On MySQL or MariaDB, replace `ON CONFLICT (x) DO NOTHING` with `ON DUPLICATE KEY UPDATE x = x`. Declare the key
+ * column as VARBINARY, because lock names are case-sensitive and these databases ignore case by default.
  */
 
 declare(strict_types=1);

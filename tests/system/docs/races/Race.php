@@ -107,7 +107,7 @@ final class Race
 	{
 		$code = $this->example->code;
 		if ($this->driver === 'mysql') {
-			// As docs/recipes.md says.
+			// As the comments of the examples say.
 			$code = preg_replace('/ON CONFLICT \((\w+)\) DO NOTHING/', 'ON DUPLICATE KEY UPDATE $1 = $1', $code);
 		}
 		return new Worker($code, $this->dsn, $waitsForRows);

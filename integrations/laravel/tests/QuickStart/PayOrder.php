@@ -1,0 +1,51 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Jobs;
+
+use App\Models\Order;
+use App\Models\Product;
+use App\Payments;
+use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Foundation\Queue\Queueable;
+use RedisLock\Laravel\Fenced;
+
+/** The payment job of docs/recipes.md. The group "docs" compares the page with this file, and payments.php runs it. */
+final class PayOrder implements ShouldQueue
+{
+	use Queueable;
+
+	public $tries = 5;
+
+	public function __construct(public int $orderId)
+	{
+	}
+
+	public function middleware(): array
+	{
+		return [Fenced::writes("order:$this->orderId")];
+	}
+
+	public function handle(Payments $payments): void
+	{
+		$order = Order::findOrFail($this->orderId);
+		if ($order->status === 'new') {
+			Fenced::once("reserve:$order->id", fn () =>
+				Product::whereKey($order->product_id)->where('stock', '>', 0)->decrement('stock')
+					?: throw new \RuntimeException('Out of stock'));
+
+			$paid = $payments->charge($order->customer_id, $order->cents, idempotencyKey: "order:$order->id");
+
+			Fenced::once("settle:$order->id", function () use ($order, $paid) {
+				Order::whereKey($order->id)->update(['status' => $paid ? 'paid' : 'declined']);
+				if (!$paid) {
+					Product::whereKey($order->product_id)->increment('stock');
+				}
+			});
+		}
+		if ($order->refresh()->status === 'paid') {
+			ShipOrder::dispatch($order->id);
+		}
+	}
+}

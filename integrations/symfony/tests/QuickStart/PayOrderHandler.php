@@ -1,0 +1,48 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\MessageHandler;
+
+use App\Message\PayOrder;
+use App\Message\ShipOrder;
+use App\Payments;
+use Doctrine\DBAL\Connection;
+use RedisLock\Symfony\Messenger\MessageLock;
+use Symfony\Component\Messenger\Attribute\AsMessageHandler;
+use Symfony\Component\Messenger\MessageBusInterface;
+
+/** The payment recipe of docs/recipes.md. The group "docs" compares the page with this file. payments.php runs it. */
+#[AsMessageHandler]
+final class PayOrderHandler
+{
+	public function __construct(private Connection $db, private Payments $payments, private MessageBusInterface $bus)
+	{
+	}
+
+	public function __invoke(PayOrder $message, MessageLock $lock): void
+	{
+		$id = $message->order;
+		$order = $this->db->fetchAssociative('SELECT * FROM orders WHERE id = ?', [$id])
+			?: throw new \RuntimeException('Unknown order');
+		if ($order['status'] === 'new') {
+			$product = $order['product'];
+			$lock->once("reserve:$id", fn () => $this->db->executeStatement(
+				'UPDATE product SET stock = stock - 1 WHERE id = ? AND stock > 0',
+				[$product],
+			) ?: throw new \RuntimeException('Out of stock'));
+
+			$paid = $this->payments->charge($order['customer'], $order['cents'], idempotencyKey: "order:$id");
+
+			$lock->once("settle:$id", function () use ($id, $product, $paid) {
+				$this->db->update('orders', ['status' => $paid ? 'paid' : 'declined'], ['id' => $id]);
+				if (!$paid) {
+					$this->db->executeStatement('UPDATE product SET stock = stock + 1 WHERE id = ?', [$product]);
+				}
+			});
+		}
+		if ($this->db->fetchOne('SELECT status FROM orders WHERE id = ?', [$id]) === 'paid') {
+			$this->bus->dispatch(new ShipOrder($id));
+		}
+	}
+}
