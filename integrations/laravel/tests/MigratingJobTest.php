@@ -32,7 +32,7 @@ final class MigratingJobTest extends DatabaseTestCase
 	{
 		$this->useDatabase($kind);
 		Artisan::call('migrate:install');
-		$this->assertRemedyWorks(fn () => self::migrate('migrate:fresh'), 'redislock_fences');
+		$this->assertRemedyWorks(fn () => self::migrate('migrate:fresh'), 'call fenceWrites(false)');
 	}
 
 	private static function migrate(string $command): int

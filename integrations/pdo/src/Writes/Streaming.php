@@ -1,0 +1,62 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+/**
+ * Tells a transaction from a result that PostgreSQL is streaming, as it can since PHP 8.5 (PDO::ATTR_PREFETCH => 0).
+ *
+ * PDO reports both as an open transaction, and a write that is mistaken for part of one would commit unchecked. So we
+ * only believe PDO if we have seen the transaction at a moment when no result could be streaming.
+ *
+ * @internal
+ */
+final class Streaming
+{
+	/** The last statement ran outside a transaction, and the next one will discard its unread rows. */
+	public bool $hasOpenResult = false;
+
+	private bool $isInTransaction = false;
+
+	public function __construct(private readonly RawConnection $raw)
+	{
+	}
+
+	/** Makes PDO tell the truth. This may discard unread rows, so only call it before a statement, which would too. */
+	public function settle(): void
+	{
+		if (!$this->isInTransaction && $this->raw->inTransaction()) {
+			$this->raw->dialect->discardResult($this->raw->pdo());
+		}
+		$this->isInTransaction = $this->raw->inTransaction();
+		$this->hasOpenResult = false;
+	}
+
+	public function began(): void
+	{
+		$this->isInTransaction = true;
+	}
+
+	/** The transaction has ended, or may have ended while the connection was not fenced. */
+	public function mayHaveEnded(): void
+	{
+		$this->isInTransaction = false;
+	}
+
+	/**
+	 * Call this after each statement, and settle() before it.
+	 *
+	 * @param bool $hasResult false for exec(), which never streams
+	 */
+	public function ran(Statement $statement, bool $hasResult): void
+	{
+		$isReported = $this->raw->inTransaction();
+		if (!$hasResult || !$isReported || $statement->kind === StatementKind::Begin) {
+			$this->isInTransaction = $isReported;
+		} elseif ($statement->kind === StatementKind::Rollback || $statement->mayCommit()) {
+			$this->isInTransaction = false;
+		} else {
+			$this->hasOpenResult = !$this->isInTransaction;
+		}
+	}
+}
