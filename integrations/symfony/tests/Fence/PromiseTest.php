@@ -1,0 +1,27 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests\Fence;
+
+use PHPUnit\Framework\Attributes\Group;
+use RedisLock\Pdo\Tests\Promise\Application;
+use RedisLock\Pdo\Tests\Promise\SetUps;
+use RedisLock\Pdo\Tests\Promise\TestsThePromise;
+
+require_once __DIR__ . '/../../../pdo/tests/Promise/load.php';
+
+#[Group('fence')]
+final class PromiseTest extends FenceTestCase
+{
+	use TestsThePromise;
+
+	private function application(string $driver): Application
+	{
+		$connection = [];
+		if (SetUps::of($driver)[$this->providedData()[1]]->hasReplica) {
+			$connection['replicas']['copy'] = ['url' => '%env(DATABASE_URL)%'];
+		}
+		$settings = ['redislock' => ['unfenced_tables' => ['audit']], 'connections' => ['default' => $connection]];
+		return new PromiseApplication($this->shop($driver, $settings));
+	}
+}
