@@ -28,9 +28,9 @@ rl_status rl_lock_renew(rl_lock *lock, const rl_client *client, int64_t lease_ms
 
 /*
  * Whichever release ends the present ownership of these locks keeps others out until hold_ms after the last of them was
- * acquired. That includes a destructor's retry of a release that failed.
+ * acquired. That includes a destructor's retry of a release that failed. A hold_ms of 0 changes nothing.
  */
-void rl_lock_set_min_hold(rl_lock *locks, int count, const rl_client *client, int64_t hold_ms);
+void rl_lock_set_min_hold(rl_lock *locks, int count, int64_t hold_ms);
 
 /* RL_OK: we gave it back. RL_NO: it was no longer ours. */
 rl_status rl_lock_release(rl_lock *lock, const rl_client *client, rl_error *error);
@@ -44,6 +44,9 @@ rl_status rl_lock_acquire_until(rl_lock *lock, const rl_client *client, int64_t 
 rl_status rl_lock_renew_until(rl_lock *lock, const rl_client *client, int64_t lease_ms, int64_t until, rl_error *error);
 rl_status rl_lock_release_until(rl_lock *lock, const rl_client *client, int64_t until, bool sent_before,
 	rl_error *error);
+
+/* Every release begins with this. It ends the automatic renewal, and counts a minimum hold down to that moment. */
+void rl_lock_prepare_release(rl_lock *lock, int64_t moment);
 
 /* The steps that batches share with the calls above: ending an earlier ownership, and applying what Redis has said. */
 void rl_lock_prepare_acquire(rl_lock *lock, rl_call *call);

@@ -20,7 +20,7 @@ int64_t holds_draw(process *process)
 		return 0;
 	}
 	sim_trace("c%d: keeps others out until %lld ms after its acquisition", process->id, (long long) hold_ms);
-	rl_lock_set_min_hold(&process->lock, 1, &process->client, hold_ms);
+	rl_lock_set_min_hold(&process->lock, 1, hold_ms);
 	/* Promise nothing for a chosen token, because a node may answer for the hold of an earlier acquisition. */
 	return process->lock.chosen ? 0 : process_when(process, rl_lease_end(process->lock.account.since, hold_ms));
 }
