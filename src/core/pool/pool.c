@@ -46,6 +46,11 @@ void rl_pool_close_after(rl_pool *pool, int64_t idle_us)
 	pool->idle_us = idle_us;
 }
 
+void rl_pool_reuse_logins(rl_pool *pool, bool on)
+{
+	pool->reuses_logins = on;
+}
+
 void rl_pool_park_nothing(rl_pool *pool)
 {
 	pool->parks_nothing = true;
@@ -157,15 +162,16 @@ static void tend_parked(rl_pool *pool)
 }
 
 /* Closes the idle connections that nobody has used for long. One that owes a reply is used again, or closed later. */
-static void close_unused(rl_pool *pool)
+static void close_unused(rl_pool *pool, bool logins_too)
 {
 	int64_t moment = rl_clock_now();
 	entry **link = &pool->first;
 
 	while (*link != NULL) {
 		const rl_connection *connection = (*link)->connection;
+		const bool stays = !logins_too && rl_connection_endpoint(connection)->asks_login;
 
-		if (((*link)->use == USE_IDLE || (*link)->use == USE_SPARE)
+		if ((((*link)->use == USE_IDLE && !stays) || (*link)->use == USE_SPARE)
 				&& moment - rl_connection_used_at(connection) >= pool->idle_us && !owes_replies(*link, moment)) {
 			remove_entry(link);
 		} else {
@@ -200,7 +206,8 @@ static bool is_stale(const rl_pool *pool, const rl_connection *connection)
 {
 	const int64_t idle_us = rl_clock_now() - rl_connection_used_at(connection);
 
-	return idle_us >= pool->idle_us && idle_us >= LEAST_TRUST_US;
+	return idle_us >= pool->idle_us && idle_us >= LEAST_TRUST_US
+		&& !(pool->reuses_logins && rl_connection_endpoint(connection)->asks_login);
 }
 
 static rl_connection *take_idle(rl_pool *pool, const rl_endpoint *endpoint, wanted wanted)
@@ -309,7 +316,7 @@ static rl_connection *take(rl_pool *pool, rl_endpoint *endpoint, wanted wanted, 
 	}
 	/* The one that is taken now is in use, however long it was idle. Most pools have no other, and need no clock. */
 	if (pool->first != NULL && pool->first->next != NULL) {
-		close_unused(pool);
+		close_unused(pool, false);
 	}
 	return connection;
 }
@@ -586,7 +593,7 @@ int rl_pool_end_request(rl_pool *pool)
 		}
 		pool->used = false;
 		tend_parked(pool);
-		close_unused(pool);
+		close_unused(pool, true);
 	}
 	while (*link != NULL) {
 		bool persistent = rl_connection_endpoint((*link)->connection)->persistent;

@@ -25,9 +25,13 @@ void rl_pool_count_in(rl_pool *pool, rl_stats *stats);
 
 /*
  * From now on an idle connection is closed after this time, when the pool is used next or a request ends. It is not
- * used again either: a gateway may have forgotten it without telling us.
+ * used again either: a gateway may have forgotten it without telling us. During a request, a connection that needed the
+ * login callback stays until it is replaced, because a release that cannot run the callback may have no other.
  */
 void rl_pool_close_after(rl_pool *pool, int64_t idle_us);
+
+/* While this is on, an idle connection that needed the login callback is used again, whatever its age. */
+void rl_pool_reuse_logins(rl_pool *pool, bool on);
 
 /* From now on a connection is closed instead of parked. For a thread whose commands need not arrive late. */
 void rl_pool_park_nothing(rl_pool *pool);

@@ -31,6 +31,7 @@ struct rl_pool {
 	rl_health *health;
 	bool used; /* the pool has been used since the last request ended */
 	bool parks_nothing;
+	bool reuses_logins; /* see rl_pool_reuse_logins() */
 	int broken; /* how many connections have broken and have not been replaced yet */
 };
 

@@ -33,7 +33,7 @@ typedef struct rl_client {
 	int64_t retry_for_us;      /* how long failures are retried within a wait */
 	int64_t retention_ms;      /* of a fence nobody uses */
 	void *login;               /* for rl_runtime.log_in(), if the endpoints ask for their log-ins */
-	rl_credential credential;  /* for the thread that renews leases, see rl_keeper_log_in() */
+	rl_credential credential;  /* the latest login, for where the callback cannot run */
 } rl_client;
 
 /*

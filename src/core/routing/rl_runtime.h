@@ -8,6 +8,8 @@
 #include "../pool/rl_pool.h"
 #include "rl_masters.h"
 
+struct rl_client;
+
 typedef struct rl_runtime {
 	void *context;                                              /* for the functions below */
 	int64_t (*now)(void *context);                              /* rl_clock_now() */
@@ -21,9 +23,10 @@ typedef struct rl_runtime {
 	bool (*interrupted)(void *context);
 	/*
 	 * Asks the application for the log-in of a new connection, with rl_client.login. It appends to both buffers; without a
-	 * user it is that of the DSN. May do all that interrupted() may. True: the call must end now.
+	 * user it is that of the DSN. May do all that interrupted() may, and update rl_client.credential. True: the call must
+	 * end now.
 	 */
-	bool (*log_in)(void *context, void *login, rl_buffer *user, rl_buffer *password);
+	bool (*log_in)(void *context, struct rl_client *client, rl_buffer *user, rl_buffer *password);
 	rl_pool *connections;                                       /* of this thread */
 	rl_masters **masters;                                       /* what is known of clusters; NULL: nothing is kept */
 	rl_stats *stats;                                            /* NULL: nothing is counted */
