@@ -14,7 +14,10 @@
 rl_status rl_lock_acquire(rl_lock *lock, const rl_client *client, int64_t wait_ms, const rl_slice *chosen,
 	rl_error *error);
 
-/* Takes over what the token holds. RL_OK: lock->fence is the new fence. RL_NO: the token does not hold the lock. */
+/*
+ * Takes over what the token holds. RL_OK: lock->fence is the new fence. RL_NO: the token does not hold the lock. For a
+ * self-renewing lock, it also tries to renew a lease that is nearly over, within the same time limit.
+ */
 rl_status rl_lock_attach(rl_lock *lock, const rl_client *client, rl_slice token, rl_error *error);
 
 /* Before the next acquire: whether it takes the shared lock. What was taken otherwise is given back. False: no memory. */

@@ -602,6 +602,110 @@ static void a_lease_without_a_majority_holds_back_no_other(void **state)
 	}
 }
 
+/* Returns when attach() began. The lock has that much of its 30 seconds left. */
+static int64_t attach_with(fixture *f, int64_t left_us, rl_status expected)
+{
+	int64_t began;
+
+	world_pass(rl_lock_remaining(&f->lock, f->client) - left_us);
+	rl_lock_forget(&f->lock);
+	f->lock.self_renewing = true;
+	began = sim_now;
+	assert_int_equal(attach(f, "worker"), expected);
+	return began;
+}
+
+static fixture *begin_handing_over(void **state)
+{
+	fixture *f = *state;
+
+	told = 0;
+	if (f->client->node_count > 0) {
+		assert_int_equal(rl_quorum_initialize(f->client, &f->error), RL_OK);
+	}
+	assert_true(rl_keeper_start(f->client->runtime));
+	assert_int_equal(acquire_chosen(f, 0, "worker"), RL_OK);
+	return f;
+}
+
+static void attach_renews_a_short_lease(void **state)
+{
+	fixture *f = begin_handing_over(state);
+
+	world_always(ANY, RL_SCRIPT_RENEW, (world_plan) {.travel_us = 300 * MS});
+	/* The last lease would reach the safety margin while the thread's renewal is on its way. */
+	for (int64_t left_us = 4 * S; left_us < 5 * S; left_us += 450 * MS) {
+		attach_with(f, left_us, RL_OK);
+		keep(&f->lock, f->client, 3600 * INT64_C(1000000));
+		atomic_store(&f->lock.kept->listens, true);
+		pass(1 * S);
+		assert_int_equal(told, 0);
+		assert_true(rl_lock_remaining(&f->lock, f->client) > 28 * S);
+	}
+}
+
+static void attach_does_not_renew_other_leases(void **state)
+{
+	fixture *f = begin_handing_over(state);
+
+	world_sent();
+	attach_with(f, 11 * S, RL_OK);
+	world_pass(7 * S);
+	rl_lock_forget(&f->lock);
+	f->lock.self_renewing = false;
+	assert_int_equal(attach(f, "worker"), RL_OK);
+	assert_int_equal(world_count(RL_SCRIPT_RENEW), 0);
+}
+
+static void attach_keeps_its_time_limit_if_the_renewal_gets_no_answer(void **state)
+{
+	fixture *f = begin_handing_over(state);
+	int64_t began;
+
+	world_always(ANY, f->client->node_count > 0 ? RL_SCRIPT_QUORUM_ATTACH : RL_SCRIPT_ATTACH,
+		(world_plan) {.travel_us = 400 * MS});
+	world_always(ANY, RL_SCRIPT_RENEW, (world_plan) {.travel_us = SIM_NEVER});
+	began = attach_with(f, 9 * S, RL_OK);
+	assert_in_range(sim_now - began, f->client->timeout_us, 2 * f->client->timeout_us + 2 * MS);
+	assert_true(is_held(f));
+}
+
+static void a_short_lease_that_attach_cannot_renew_is_reported_at_once(void **state)
+{
+	fixture *f = begin_handing_over(state);
+	char failure[200];
+
+	f->client->timeout_us = 100 * S;
+	world_always(ANY, RL_SCRIPT_RENEW, (world_plan) {.travel_us = SIM_NEVER});
+	attach_with(f, 4 * S, RL_OK);
+	assert_true(rl_lock_remaining(&f->lock, f->client) > 2 * S);
+	keep(&f->lock, f->client, 3600 * INT64_C(1000000));
+	assert_int_equal(rl_lock_kept_state(&f->lock, f->client), RL_KEPT_AT_RISK);
+	assert_true(rl_lock_renewal_failure(&f->lock, failure, sizeof(failure)));
+}
+
+static void attach_does_not_return_a_lock_that_its_renewal_finds_lost(void **state)
+{
+	fixture *f = begin_handing_over(state);
+
+	world_always(ANY, RL_SCRIPT_RENEW, (world_plan) {.reply = "*1\r\n:0\r\n"});
+	attach_with(f, 4 * S, RL_NO);
+	assert_false(is_held(f));
+}
+
+static void an_interrupted_attach_leaves_the_lock_to_its_token(void **state)
+{
+	fixture *f = begin_handing_over(state);
+
+	world_next(RL_SCRIPT_RENEW, (world_plan) {.travel_us = SIM_NEVER});
+	world_signal(rl_lock_remaining(&f->lock, f->client) - 4 * S + 200 * MS, THROWS);
+	attach_with(f, 4 * S, RL_INTERRUPTED);
+	assert_false(rl_lock_owes_release(&f->lock, f->client));
+	assert_holder("worker");
+}
+
+#define ON_A_QUORUM(test) {#test "_on_a_quorum", test, begin_quorum, end_kept, NULL}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -629,6 +733,15 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_lock_that_is_released_during_its_repair_gets_no_copy, begin_quorum, end_kept),
 		cmocka_unit_test_setup_teardown(a_cancelled_repair_leaves_the_grant_of_another, begin_quorum, end_kept),
 		cmocka_unit_test_setup_teardown(a_lease_without_a_majority_holds_back_no_other, begin_quorum, end_kept),
+		cmocka_unit_test_setup_teardown(attach_renews_a_short_lease, begin, end_kept),
+		ON_A_QUORUM(attach_renews_a_short_lease),
+		cmocka_unit_test_setup_teardown(attach_does_not_renew_other_leases, begin, end_kept),
+		cmocka_unit_test_setup_teardown(attach_keeps_its_time_limit_if_the_renewal_gets_no_answer, begin, end_kept),
+		ON_A_QUORUM(attach_keeps_its_time_limit_if_the_renewal_gets_no_answer),
+		cmocka_unit_test_setup_teardown(a_short_lease_that_attach_cannot_renew_is_reported_at_once, begin, end_kept),
+		ON_A_QUORUM(a_short_lease_that_attach_cannot_renew_is_reported_at_once),
+		cmocka_unit_test_setup_teardown(attach_does_not_return_a_lock_that_its_renewal_finds_lost, begin, end_kept),
+		cmocka_unit_test_setup_teardown(an_interrupted_attach_leaves_the_lock_to_its_token, begin, end_kept),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
