@@ -30,6 +30,15 @@ same('this view is limited to 500 locks', tool_json($once, $environment)[0]['inc
 $some = tool(['ls', '--limit', '500', '--json'], $environment);
 check(str_contains($some['err'], 'limited to 500 locks'), 'more locks than ls shows', said: $some['err']);
 
+$fill('test:burst:%d', 501);
+$top = new Tool(['top', '--json', '-i', '0.1', '--looks', '1', 'burst:*'], $environment);
+$incomplete = fn (): ?string => json_decode((string) $top->line(), true, flags: JSON_THROW_ON_ERROR)['incomplete'];
+wait_until(fn () => $incomplete() === 'this view is limited to 500 locks', 'a burst fills the view');
+$redis->must('DEL', ...$redis->must('KEYS', 'test:burst:*'));
+wait_until(fn () => $incomplete() === null, 'the view is complete again after a scan that left nothing out');
+$top->signal('TERM');
+$top->end();
+
 $fill('{other:%d}:redislock:fence', 110_000);
 $text = $screen('none*');
 check(str_contains($text, 'incomplete: top has not scanned all keys yet'), 'top is still scanning', screen: $text);
