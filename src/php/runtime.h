@@ -12,7 +12,7 @@ void php_redislock_runtime_run(void (*code)(void *argument), void *argument);
 
 /*
  * Call these around the release at the end of synchronized(). The login callback cannot run while an exception is
- * pending, and its last result may have expired. That release therefore uses the old connections, even if they were idle.
+ * pending, and its last result may have expired. That release therefore uses the old connections, however idle.
  */
 void php_redislock_runtime_begin_release(void);
 void php_redislock_runtime_end_release(void);

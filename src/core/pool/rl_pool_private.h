@@ -32,7 +32,7 @@ struct rl_pool {
 	bool used; /* the pool has been used since the last request ended */
 	bool parks_nothing;
 	bool reuses_logins; /* see rl_pool_reuse_logins() */
-	int broken; /* how many connections have broken and have not been replaced yet */
+	int broken;         /* how many connections have broken and have not been replaced yet */
 };
 
 static inline bool leads_to(const entry *each, const rl_endpoint *server)

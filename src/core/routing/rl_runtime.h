@@ -23,8 +23,8 @@ typedef struct rl_runtime {
 	bool (*interrupted)(void *context);
 	/*
 	 * Asks the application for the log-in of a new connection, with rl_client.login. It appends to both buffers; without a
-	 * user it is that of the DSN. May do all that interrupted() may, and update rl_client.credential. True: the call must
-	 * end now.
+	 * user it is that of the DSN. May do all that interrupted() may, and update rl_client.credential. True: the call
+	 * must end now.
 	 */
 	bool (*log_in)(void *context, struct rl_client *client, rl_buffer *user, rl_buffer *password);
 	rl_pool *connections;                                       /* of this thread */

@@ -137,7 +137,7 @@ foreach ($deployments as $where => $on) {
 		$kinds['set'](fn () => null);
 		$set = $second->locks($on->names, 100.0);
 		$on->fail($set->synchronized(...), fn () => $on->closeConnections(1), "$where, set");
-		wait_until(fn () => $on->held() === [$on->names[0]], "$where: only the master without a connection keeps its lock");
+		wait_until(fn () => $on->held() === [$on->names[0]], "$where: only the first master keeps its lock");
 		$client->forceRelease($on->names[0]);
 	}
 	if ($where === 'quorum') {
@@ -149,7 +149,8 @@ foreach ($deployments as $where => $on) {
 			same([], $on->held(), "$where, $kind: a node that refuses the login does not keep the others from it");
 			$quorum->look(0)->must('DEL', ...array_map(lock_key(...), $on->names));
 		}
-		foreach (['lock' => $second->lock($name, 100.0), 'set' => $second->locks($on->names, 100.0)] as $kind => $lock) {
+		$locks = ['lock' => $second->lock($name, 100.0), 'set' => $second->locks($on->names, 100.0)];
+		foreach ($locks as $kind => $lock) {
 			$quorum->warmUp($client);
 			$on->fail($lock->synchronized(...), fn () => $on->closeConnections(1), "$where, $kind");
 			wait_until(fn () => $on->held() === [], "$where, $kind: nor does a node for which it has no credential");
@@ -169,7 +170,8 @@ $on = $deployments['one server'];
 $proxy = FaultProxy::before($server);
 $client = new RedisLock\Client("unix://app@$proxy->socket", prefix(), 20.0, 1.0, login: fn () => $on->password);
 $lock = $client->lock('gateway', 100.0);
-$on->fail(fn (Closure $job) => $lock->synchronized($job, 20.0), fn () => $proxy->onCommand('release', 'swallow'), 'gateway');
+$forget = fn () => $proxy->onCommand('release', 'swallow');
+$on->fail(fn (Closure $job) => $lock->synchronized($job, 20.0), $forget, 'a gateway has forgotten the connection');
 wait_until_free('gateway', $server->connect());
 done();
 --EXPECT--

@@ -50,7 +50,11 @@ $holders = [
 	'upgrade' => $one->lock('upgrade', TTL, renewFor: 600.0),
 ];
 foreach ($holders as $kind => $holder) {
-	in_array($kind, ['shared', 'upgrade'], true) ? $holder->acquireRead() : $holder->acquire();
+	if (in_array($kind, ['shared', 'upgrade'], true)) {
+		$holder->acquireRead();
+	} else {
+		$holder->acquire();
+	}
 }
 foreach ($holders as $kind => $holder) {
 	wait_until(fn () => is_reported($holder), "$kind: at risk");
@@ -60,7 +64,8 @@ foreach ($holders as $kind => $holder) {
 wait_until(fn () => $holders['lock']->remaining() < TTL / 5 - 0.15, 'well within the safety margin');
 same([true, true], [$holders['lock']->renew(0.1), is_reported($holders['lock'])], 'a short renewal leaves it at risk');
 foreach ($holders as $kind => $holder) {
-	check((bool) (in_array($kind, ['upgrade', 'downgrade'], true) ? $holder->$kind() : $holder->renew()), "$kind: renewed");
+	$method = in_array($kind, ['upgrade', 'downgrade'], true) ? $kind : 'renew';
+	check((bool) $holder->$method(), "$kind: renewed");
 	same(false, is_reported($holder), "$kind: assertHeld() passes");
 	$holder->checkpoint();
 }
