@@ -18,7 +18,6 @@ final class DoctorInput
 	 */
 	private const SHORT_TTL = 6.0;
 
-	/** The CLI's other commands. Beside one of these, "doctor" is an argument, such as the name of a lock. */
 	public const OTHER_COMMANDS = [
 		'bench', 'help', 'inspect', 'ls', 'quorum-init', 'raise-fence', 'release', 'run', 'top', 'watch',
 	];
@@ -26,6 +25,15 @@ final class DoctorInput
 	/** @param array<string, float> $timeouts those that the application sets, by their names in php.ini */
 	public function __construct(private readonly array $timeouts)
 	{
+	}
+
+	/**
+	 * @param array<string> $words the command line
+	 * @return string|null the command of the CLI that it runs. Later words are arguments, such as a lock named "doctor"
+	 */
+	public static function command(array $words): ?string
+	{
+		return current(array_intersect($words, ['doctor', ...self::OTHER_COMMANDS])) ?: null;
 	}
 
 	/** @return array<string, string> */
@@ -36,7 +44,7 @@ final class DoctorInput
 	}
 
 	/**
-	 * @param list<string> $words the command line, which contains "doctor"
+	 * @param list<string> $words the command line
 	 * @param list<mixed> $ttls the TTLs in the application's settings, with null for those that are not in use
 	 * @return list<string> the same line with --ttl, unless the user has passed it or runs another command
 	 */
@@ -44,8 +52,7 @@ final class DoctorInput
 	{
 		$least = ($this->timeouts['timeout'] ?? 1.0) > 1.0 ? 0.0 : self::SHORT_TTL;
 		$ttls = array_filter($ttls, static fn (mixed $ttl): bool => $ttl > 0 && $ttl >= $least);
-		$isDoctor = array_intersect($words, self::OTHER_COMMANDS) === [];
-		if ($isDoctor && $ttls !== [] && preg_grep('/^(-v*t|--ttl)/', $words) === []) {
+		if (self::command($words) === 'doctor' && $ttls !== [] && preg_grep('/^(-v*t|--ttl)/', $words) === []) {
 			// The CLI would refuse an invalid TTL, and not get to show the package's finding about it.
 			$ttl = max(0.01, min(86400.0, min($ttls)));
 			array_splice($words, (int) array_search('doctor', $words, true) + 1, 0, ["--ttl=$ttl"]);

@@ -20,6 +20,10 @@ same('-p a doctor --ttl=20', $line('-p a doctor', [20.0]), 'after the name of th
 same('doctor --ttl=86400', $line('doctor', [100_000.0]), 'at most a day');
 same('doctor --ttl=6', $line('doctor', [5.9, 6.0]), 'a short TTL with the default timeout');
 same('doctor --ttl=5', $line('doctor', [5.0, 6.0], ['timeout' => 2.0]), 'a short TTL with a longer timeout');
+same('doctor --ttl=20 -p run', $line('doctor -p run', [20.0]), 'a prefix with the name of a command');
+same('doctor', DoctorInput::command(['--env=local', 'doctor', '-p', 'run']), 'the command after a console option');
+same('inspect', DoctorInput::command(['inspect', 'doctor']), 'the command for a lock named doctor');
+same(null, DoctorInput::command(['--version']), 'no command');
 foreach (glob(__DIR__ . '/../../../tool/Commands/*.php') as $file) {
 	$name = strtolower(preg_replace('/\B[A-Z]/', '-$0', basename($file, '.php')));
 	if ($name !== 'doctor') {
