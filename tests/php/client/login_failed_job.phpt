@@ -30,10 +30,13 @@ final class Deployment
 	) {
 		$this->admins = array_map(fn (RedisServer $server) => $server->connect(), $servers);
 		$this->changePassword();
-		$this->client = new RedisLock\Client($dsn, prefix(), 20.0, 20.0, login: function (): string {
-			$this->asked++;
-			return $this->password;
-		});
+		$asked = &$this->asked;
+		$password = &$this->password;
+		$login = static function () use (&$asked, &$password): string {
+			$asked++;
+			return $password;
+		};
+		$this->client = new RedisLock\Client($dsn, prefix(), 20.0, 20.0, login: $login);
 	}
 
 	public function changePassword(): void
@@ -131,7 +134,8 @@ foreach ($deployments as $where => $on) {
 		wait_until(fn () => $on->held() === [], "$where: exit() $how releases the locks");
 	}
 
-	// This client finds the connections of the first one, so it has never seen a credential.
+	// This client finds the connections of the first one, so it never sees a credential. They must not expire.
+	ini_set('redislock.idle_timeout', '600');
 	$second = new RedisLock\Client($on->dsn, prefix(), 20.0, 20.0, login: fn () => throw new LogicException());
 	if ($where === 'cluster') {
 		$kinds['set'](fn () => null);
@@ -157,6 +161,9 @@ foreach ($deployments as $where => $on) {
 			$quorum->look(0)->must('DEL', ...array_map(lock_key(...), $on->names));
 		}
 	}
+	ini_restore('redislock.idle_timeout');
+	// A new client applies the setting.
+	client();
 
 	$on->fail($kinds['lock'], function () use ($on): void {
 		$on->changePassword();
