@@ -5,9 +5,9 @@ namespace RedisLock\Laravel\Console;
 
 use Illuminate\Console\Command;
 use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\LockStores;
 use RedisLock\Laravel\Writes\ConnectionName;
-use RedisLock\Laravel\Writes\Databases;
 use RedisLock\Laravel\Writes\PdoSwitch;
 use RedisLock\Pdo\Writes\IdCommand;
 use Symfony\Component\Console\Output\OutputInterface;
@@ -43,7 +43,7 @@ final class OnceCommand extends Command
 
 	private function prefix(LockStores $stores): ?string
 	{
-		if (!Databases::isOn('fence_by_prefix')) {
+		if (!Settings::isOn('fence_by_prefix')) {
 			return null;
 		}
 		$store = $this->input->getOption('store');

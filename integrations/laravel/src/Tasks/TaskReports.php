@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Audit;
+namespace RedisLock\Laravel\Tasks;
 
 use Illuminate\Console\CacheCommandMutex;
 use Illuminate\Console\CommandMutex as CommandMutexContract;
@@ -11,8 +11,6 @@ use Illuminate\Console\Scheduling\Schedule;
 use Illuminate\Contracts\Queue\Job;
 use RedisLock\Laravel\Locks\TaskLease;
 use RedisLock\Laravel\Support\Environment;
-use RedisLock\Laravel\Tasks\CommandMutex;
-use RedisLock\Laravel\Tasks\EventMutex;
 use RedisLock\Worker\Report;
 use ReflectionMethod;
 
