@@ -40,20 +40,15 @@ final class TimeLimit
 		$own = $queued->timeout();
 		$outer = $queued instanceof SyncJob ? MockedJob::filter($worker->job()) : null;
 		$ofOuter = $outer?->timeout();
-		// A timeout from env() is a string. Zero means that there is no limit, and null that none is known.
-		// $around is the timeout that applies to a synchronous job, because Laravel ignores that job's own.
 		$around = $outer === null ? null : $ofOuter ?? $worker->option;
-		$isEnded = $around > 0 && $worker->willEndJob();
-		$ofJob = (float) ($own ?? ($isEnded ? $around : $worker->lastOption));
-		$timeout = max($ofJob, (float) $around, 0.0);
-		// A job without a limit still has a timeout here, because that is the least TTL with the polyfill.
-		$isOpen = $ofJob <= 0 || ($own ?? $worker->option) === null || ($around !== null && $around <= 0);
+		$limit = $around === null ? self::ofJob($own, $worker) : self::ofSynchronousJob($own, $around, $worker);
 		if (WorkerTimeout::isEnforced() || MockedJob::is($queued)) {
-			return new self($timeout, $isOpen);
+			return $limit;
 		}
 		$connection = ($outer ?? $queued)->getConnectionName();
 		$redelivery = (float) $config->get("queue.connections.$connection.retry_after", 0);
-		return new self($timeout, $isOpen, $redelivery, !$isOpen && $own === null && $ofOuter === null);
+		$isGuessed = !$limit->isOpen && $own === null && $ofOuter === null;
+		return new self($limit->timeout, $limit->isOpen, $redelivery, $isGuessed);
 	}
 
 	/** Returns a limit that can only lengthen a lock, because it does not end the renewal. */
@@ -72,5 +67,30 @@ final class TimeLimit
 	public function wholeRun(): float
 	{
 		return max($this->timeout > 0 ? $this->timeout + 1 : 0.0, $this->redelivery);
+	}
+
+	/** @param mixed $timeout 0: there is no limit; null: the worker's --timeout applies. From env(), it is a string */
+	private static function ofJob(mixed $timeout, WorkerTimeout $worker): self
+	{
+		$seconds = (float) ($timeout ?? $worker->lastOption);
+		$isKnown = $timeout !== null || $worker->option !== null;
+		// An open limit keeps its seconds, because they are the least TTL with the polyfill.
+		return new self(max($seconds, 0.0), isOpen: !$isKnown || $seconds <= 0);
+	}
+
+	/**
+	 * Laravel ignores the timeout of a synchronous job, and applies that of the queued job around it.
+	 *
+	 * @param mixed $own the job's own timeout, as for ofJob()
+	 * @param mixed $around that of the queued job, which is known
+	 */
+	private static function ofSynchronousJob(mixed $own, mixed $around, WorkerTimeout $worker): self
+	{
+		if ($own === null && $around > 0 && $worker->willEndJob()) {
+			return self::ofJob($around, $worker);
+		}
+		// The job may run for as long as either limit allows.
+		$alone = self::ofJob($own, $worker);
+		return new self(max($alone->timeout, (float) $around), isOpen: $alone->isOpen || $around <= 0);
 	}
 }
