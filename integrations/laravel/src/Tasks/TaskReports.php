@@ -12,7 +12,6 @@ use Illuminate\Contracts\Queue\Job;
 use RedisLock\Laravel\Locks\TaskLease;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Worker\Report;
-use ReflectionMethod;
 
 /**
  * Finds the tasks that the setting redislock.task_lease does not reach. Each method returns null if it does reach them,
@@ -22,16 +21,13 @@ use ReflectionMethod;
  */
 final class TaskReports
 {
-	/** @var array<string, array<int, true>> by job class, and by whether the payload has the middleware */
-	private array $checked = [];
-
 	/** @return list<Report> what doctor can tell from the configuration and the schedule */
 	public static function all(): array
 	{
 		if (!TaskLease::isOn()) {
 			return [];
 		}
-		$tasks = rescue(static fn (): array => app(Schedule::class)->events(), [], false);
+		$tasks = app(Schedule::class)->events();
 		$reports = array_map(self::ofScheduledTask(...), $tasks);
 		$schedulerHasIt = array_filter($tasks, static fn (Event $task): bool =>
 			$task->withoutOverlapping && $task->mutex instanceof EventMutex && TaskLease::isOurs($task->mutex->store));
@@ -61,27 +57,19 @@ final class TaskReports
 		return $mutex instanceof CommandMutex ? null : self::ofMutex('an isolated command', $mutex);
 	}
 
-	/** As ofJob(), which reads the job's source file, but only for the first job of each class. */
-	public function checkOnce(Job $job): ?Report
+	/**
+	 * None of our code runs for a lock in another store, and calling middleware() once more could have side effects. So
+	 * this only sees middleware in the job's payload, where listeners, mailables and notifications have it.
+	 */
+	public static function ofJob(Job $job): ?Report
 	{
-		$class = (string) ($job->payload()['data']['commandName'] ?? '');
-		// Laravel queues all listeners as one class, so the first of them does not stand for the others.
-		$carries = (int) self::carriesWithoutOverlapping($job);
-		$isNew = !isset($this->checked[$class][$carries]);
-		$this->checked[$class][$carries] = true;
-		return $isNew ? self::ofJob($job) : null;
-	}
-
-	private static function ofJob(Job $job): ?Report
-	{
-		return self::ofStoreOfJobs() === null || !self::seemsToUseWithoutOverlapping($job) ? null : TaskLease::because(
+		return self::ofStoreOfJobs() === null || !self::carriesWithoutOverlapping($job) ? null : TaskLease::because(
 			'the driver of the cache store "' . config('cache.default') . '" is not "redislock", and the '
 				. 'WithoutOverlapping middleware always uses that store',
 			'Set CACHE_STORE to a store with that driver, or replace the middleware with Fenced',
 		);
 	}
 
-	/** Whether the middleware is in the job's payload, as it is for listeners, mailables and notifications. */
 	private static function carriesWithoutOverlapping(Job $job): bool
 	{
 		return str_contains((string) ($job->payload()['data']['command'] ?? ''), 'Middleware\WithoutOverlapping"');
@@ -102,17 +90,5 @@ final class TaskReports
 			"$user uses the mutex " . get_debug_type($mutex),
 			"Remove the application's own binding of that mutex",
 		);
-	}
-
-	/** None of our code runs for a lock in another store, and calling middleware() once more could have side effects. */
-	private static function seemsToUseWithoutOverlapping(Job $job): bool
-	{
-		$class = (string) ($job->payload()['data']['commandName'] ?? '');
-		$method = method_exists($class, 'middleware') ? new ReflectionMethod($class, 'middleware') : null;
-		$file = (string) $method?->getFileName();
-		$code = is_file($file) ? php_strip_whitespace($file) : '';
-		// A Fenced job may use that class only to get its old lock name.
-		return preg_match('/new [\w\\\\]*WithoutOverlapping\b/', $code) === 1 && !str_contains($code, 'getLockKey')
-			|| self::carriesWithoutOverlapping($job);
 	}
 }

@@ -1,0 +1,38 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Audit;
+
+use Closure;
+use RedisLock\Laravel\LockStores;
+use RedisLock\Worker\Report;
+use Throwable;
+
+/**
+ * Runs one check of the doctor command. If it crashes, that becomes a finding, and the other checks still run.
+ *
+ * @internal
+ */
+final class Check
+{
+	/**
+	 * @param string $subject what the check examines
+	 * @param Closure(): list<array<string, string>> $find
+	 * @return list<array<string, string>>
+	 */
+	public static function run(string $subject, Closure $find): array
+	{
+		try {
+			return $find();
+		} catch (Throwable $problem) {
+			// An invalid setting is already a finding.
+			$isKnown = in_array($problem->getMessage(), SettingsCheck::problems(app(LockStores::class)), true);
+			return $isKnown ? [] : [(new Report(
+				'not-checked',
+				"The check of $subject has crashed with " . $problem::class . ": {$problem->getMessage()}",
+				"Correct the cause and run doctor again. It was thrown in {$problem->getFile()}:{$problem->getLine()}.",
+			))->finding()];
+		}
+	}
+}
