@@ -27,8 +27,8 @@ final class Check
 			return $find();
 		} catch (Throwable $problem) {
 			// An invalid setting is already a finding.
-			$isKnown = in_array($problem->getMessage(), SettingsCheck::problems(app(LockStores::class)), true);
-			return $isKnown ? [] : [(new Report(
+			$known = array_column(SettingsCheck::findings(app(LockStores::class)), 'what');
+			return in_array($problem->getMessage(), $known, true) ? [] : [(new Report(
 				'not-checked',
 				"The check of $subject has crashed with " . $problem::class . ": {$problem->getMessage()}",
 				"Correct the cause and run doctor again. It was thrown in {$problem->getFile()}:{$problem->getLine()}.",

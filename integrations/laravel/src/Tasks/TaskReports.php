@@ -63,16 +63,12 @@ final class TaskReports
 	 */
 	public static function ofJob(Job $job): ?Report
 	{
-		return self::ofStoreOfJobs() === null || !self::carriesWithoutOverlapping($job) ? null : TaskLease::because(
+		$command = self::ofStoreOfJobs() === null ? '' : (string) ($job->payload()['data']['command'] ?? '');
+		return !str_contains($command, 'Middleware\WithoutOverlapping"') ? null : TaskLease::because(
 			'the driver of the cache store "' . config('cache.default') . '" is not "redislock", and the '
 				. 'WithoutOverlapping middleware always uses that store',
 			'Set CACHE_STORE to a store with that driver, or replace the middleware with Fenced',
 		);
-	}
-
-	private static function carriesWithoutOverlapping(Job $job): bool
-	{
-		return str_contains((string) ($job->payload()['data']['command'] ?? ''), 'Middleware\WithoutOverlapping"');
 	}
 
 	/** Laravel's WithoutOverlapping middleware uses the default store, and also works through a failover store. */
