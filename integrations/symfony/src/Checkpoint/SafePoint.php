@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Checkpoint;
 
-use RedisLock\Symfony\Messenger\Dispatch;
+use RedisLock\Symfony\Messenger\Locking\Dispatch;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Mailer\Event\MessageEvent;
 use Symfony\Component\Messenger\Envelope;

@@ -10,7 +10,7 @@ declare(strict_types=1);
 use Illuminate\Container\Container;
 use Illuminate\Queue\Jobs\SyncJob;
 use RedisLock\Laravel\Queue\JobLabel;
-use RedisLock\Symfony\Messenger\MessageLabel;
+use RedisLock\Symfony\Messenger\Locking\MessageLabel;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 

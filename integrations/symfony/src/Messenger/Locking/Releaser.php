@@ -2,9 +2,11 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Locking;
 
 use Psr\Log\LoggerInterface;
+use RedisLock\Symfony\Messenger\HeldLock;
+use RedisLock\Symfony\Messenger\KeptLocks;
 use RedisLock\Symfony\Messenger\Requeueing\Waker;
 use RedisLock\Worker\Cause;
 use RedisLock\Worker\Printable;

@@ -1,11 +1,12 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Writes;
+namespace RedisLock\Symfony\Once;
 
 use Doctrine\DBAL\Connection;
 use Psr\Cache\CacheItemInterface;
 use RedisLock\Pdo\Writes\OnExit;
+use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Worker\Uninterrupted;
 use Symfony\Component\Cache\Adapter\ProxyAdapter;
 use Throwable;

@@ -2,8 +2,9 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Locking;
 
+use RedisLock\Symfony\Messenger\Requirement;
 use Throwable;
 
 /**

@@ -2,11 +2,13 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Locking;
 
 use Closure;
 use RedisLock\Pdo\Writes\Claim;
 use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Symfony\Messenger\HeldLock;
+use RedisLock\Symfony\Messenger\Requirement;
 use RedisLock\Symfony\Reload\EarlyReads;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;

@@ -2,12 +2,15 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Locking;
 
 use Closure;
 use Fiber;
 use RedisLock\LostException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Messenger\Connections;
+use RedisLock\Symfony\Messenger\HeldLock;
+use RedisLock\Symfony\Messenger\Requirement;
 use RedisLock\Symfony\Reload\EarlyReads;
 use RedisLock\Worker\Printable;
 use RedisLock\Worker\Uninterrupted;

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Writes;
+namespace RedisLock\Symfony\Once;
 
 use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\Driver;
@@ -13,6 +13,7 @@ use RedisLock\Pdo\Writes\OnceLog;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\Statement;
 use RedisLock\Pdo\Writes\StatementKind;
+use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Worker\Printable;
 
 /**

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Writes;
+namespace RedisLock\Symfony\Once;
 
 use Closure;
 use Throwable;

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Messenger\Locking;
 
 use LogicException;
 use RedisLock\GuardedMutex;
@@ -11,6 +11,11 @@ use RedisLock\Mutex;
 use RedisLock\MutexFactory;
 use RedisLock\Symfony\Config\Timeouts;
 use RedisLock\Symfony\LockName;
+use RedisLock\Symfony\Messenger\CheckpointRenewal;
+use RedisLock\Symfony\Messenger\HeldLock;
+use RedisLock\Symfony\Messenger\KeptLockStamp;
+use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\Messenger\Requirement;
 use RedisLock\Worker\Capabilities;
 use Symfony\Component\Messenger\Envelope;
 
