@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Audit;
 
 use ArrayObject;
 use Closure;
+use RedisLock\Worker\Report;
 use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Definition;
@@ -55,6 +56,13 @@ final class Settings
 	public function all(): array
 	{
 		return array_map($this->get(...), array_keys($this->values));
+	}
+
+	/** The report about a setting that has no effect at all. */
+	public static function ignored(string $setting, string $why, string $remedy): Report
+	{
+		$what = "redislock.$setting is ignored, because $why";
+		return new Report('setting-ignored', $what, "$remedy, or remove the setting.");
 	}
 
 	/** redislock.dsn, as one string. */

@@ -13,7 +13,7 @@ final class Wiring
 {
 	/**
 	 * @param Settings $resources what each resource of framework.lock names: a DSN, "redislock" or a service's class
-	 * @param Settings $forTasks the same, except the parts of a combined store and a LockStore without taskLease
+	 * @param Settings|null $forTasks unused, but a container that version 1.5.2 has compiled passes it
 	 * @param Settings $transports the DSNs of Messenger's transports, except those for failed messages
 	 * @param bool $usesStore a service other than those resources asks for the bundle's LockFactory or LockStore
 	 * @param bool $locksMessages the bundle's middleware exists, or one that the application has built
@@ -24,7 +24,7 @@ final class Wiring
 	 */
 	public function __construct(
 		public readonly Settings $resources,
-		public readonly Settings $forTasks,
+		public readonly ?Settings $forTasks,
 		public readonly Settings $transports,
 		public readonly bool $hasOwnClient,
 		public readonly bool $usesStore,

@@ -4,13 +4,16 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Symfony\Messenger\Connections;
+use RedisLock\Symfony\Messenger\Requeueing\DoctrineQueue;
+use RedisLock\Symfony\Messenger\Requeueing\Waker;
 use Symfony\Component\DependencyInjection\Argument\IteratorArgument;
+use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Reference;
 
 /**
- * Finds the database and Redis connections, and Doctrine's registry, among the services, without opening any.
+ * Finds the database and Redis connections, Doctrine's registry and its queues among the services, without opening any.
  *
  * @internal
  */
@@ -20,9 +23,16 @@ final class ConnectionsPass implements CompilerPassInterface
 
 	public function process(ContainerBuilder $container): void
 	{
-		if (!$container->hasDefinition(Connections::class)) {
-			return;
+		if ($container->hasDefinition(Connections::class)) {
+			self::findConnections($container);
 		}
+		if ($container->hasDefinition(Waker::class) && $container->has('doctrine')) {
+			self::findQueues($container);
+		}
+	}
+
+	private static function findConnections(ContainerBuilder $container): void
+	{
 		$references = [];
 		foreach ($container->getDefinitions() as $id => $service) {
 			$isConnection = preg_match('/^\.cache_connection\.|^doctrine(\.dbal\..+_connection)?$/', $id) === 1
@@ -32,5 +42,22 @@ final class ConnectionsPass implements CompilerPassInterface
 			}
 		}
 		$container->getDefinition(Connections::class)->setArgument(0, new IteratorArgument($references));
+	}
+
+	/** The Waker cannot ask the transports: they may be decorated, and some connect when they are created. */
+	private static function findQueues(ContainerBuilder $container): void
+	{
+		$queues = [];
+		foreach ($container->findTaggedServiceIds('messenger.receiver') as $id => $tags) {
+			$transport = $container->getDefinition($id);
+			if ($transport->getFactory() != [new Reference('messenger.transport_factory'), 'createTransport']) {
+				continue;
+			}
+			$container->register(".redislock.queue.$id", DoctrineQueue::class)
+				->setFactory([DoctrineQueue::class, 'of'])
+				->setArguments([new Reference('doctrine'), ...array_slice($transport->getArguments(), 0, 2)]);
+			$queues[$tags[0]['alias'] ?? $id] = new ServiceClosureArgument(new Reference(".redislock.queue.$id"));
+		}
+		$container->getDefinition(Waker::class)->replaceArgument(1, $queues);
 	}
 }

@@ -32,11 +32,16 @@ final class Dispatches
 	/** @var array<int, Dispatch> by fiber */
 	private array $innermost = [];
 
-	public function __construct(
-		private readonly Releaser $releaser,
-		private readonly Checkpoints $checkpoints,
-		private readonly Connections $connections,
-	) {
+	private Releaser $releaser;
+
+	public function __construct(private readonly Checkpoints $checkpoints, private readonly Connections $connections)
+	{
+	}
+
+	/** Call it before the first lock is acquired. */
+	public function setReleaser(Releaser $releaser): void
+	{
+		$this->releaser = $releaser;
 	}
 
 	public function current(): ?Dispatch

@@ -19,13 +19,24 @@ use Throwable;
  */
 final class Releaser
 {
+	private const UNRELEASED_LIMIT = 100;
+
+	/** @var array<array-key, HeldLock> those whose release has failed, by name, oldest first */
+	private array $unreleased = [];
+
 	public function __construct(
-		private readonly Acquirer $acquirer,
 		private readonly KeptLocks $keptLocks,
 		private readonly bool $confirmRelease,
 		private readonly ?LoggerInterface $logger,
 		private readonly ?Waker $waker = null,
 	) {
+	}
+
+	/** A lock whose release has failed must not keep out this process's next message. */
+	public function retryFailedRelease(string $name): void
+	{
+		($this->unreleased[$name] ?? null)?->release();
+		unset($this->unreleased[$name]);
 	}
 
 	/** Call it when the handler's work is committed or rolled back. Only the first call counts. */
@@ -51,7 +62,8 @@ final class Releaser
 			$released = $held->release($this->confirmRelease);
 		} catch (Throwable $failure) {
 			// The handler's fate is decided. The lease ends the lock, unless this process needs it before.
-			$this->acquirer->releaseLater($held);
+			$this->unreleased[$held->lock->name] = $held;
+			$this->unreleased = array_slice($this->unreleased, -self::UNRELEASED_LIMIT, preserve_keys: true);
 			$this->logger?->warning(
 				'Message {class}: lock "{lock}" could not be released: {problem}',
 				$context + ['problem' => Printable::text($failure->getMessage()), 'exception' => $failure],

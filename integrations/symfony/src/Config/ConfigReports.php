@@ -1,0 +1,144 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Config;
+
+use RedisLock\Client;
+use RedisLock\Symfony\Audit\Settings;
+use RedisLock\Symfony\Audit\Wiring;
+use RedisLock\Symfony\ClientFactory;
+use RedisLock\Symfony\Dsn;
+use RedisLock\Symfony\Durations;
+use RedisLock\Symfony\Writes\Prefix;
+use RedisLock\Worker\Capabilities;
+use RedisLock\Worker\ClientSettings;
+use RedisLock\Worker\Host;
+use RedisLock\Worker\Report;
+
+/**
+ * Reports the settings that do not reach the client or the session handler, and switches that cannot be read.
+ *
+ * @internal
+ */
+final class ConfigReports
+{
+	public function __construct(private readonly Settings $settings, private readonly Wiring $wiring)
+	{
+	}
+
+	/** @return iterable<Report> */
+	public function ofDsnOptions(): iterable
+	{
+		$text = $this->settings->dsn();
+		if (!str_contains($text, '=')) {
+			return;
+		}
+		$dsn = Dsn::parse($text);
+		$resources = $this->wiring->resources->all();
+		// One variable may serve both redislock.dsn and a resource, where these options do apply.
+		$isOnlyForResource = in_array($text, $resources, true)
+			&& !$this->wiring->usesStore && !in_array('redislock', $resources, true);
+		$options = ['confirm_release' => $dsn->confirmRelease()]
+			+ ($isOnlyForResource ? [] : ['initial_ttl' => $dsn->initialTtl(), 'max_wait' => $dsn->maxWait()]);
+		foreach ($options as $name => $value) {
+			$setting = $this->settings->get($name);
+			if ($value !== null && $value !== (is_int($setting) ? (float) $setting : $setting)) {
+				$what = "the option $name in redislock.dsn is ignored";
+				yield new Report('setting-ignored', $what, "Set redislock.$name to the same value.");
+			}
+		}
+		if ($dsn->prefix() !== null && $dsn->prefix() !== ($this->settings->get('prefix') ?? $dsn->prefix())) {
+			$what = 'the option prefix in redislock.dsn is ignored, because redislock.prefix is set';
+			yield new Report('setting-ignored', $what, 'Remove the option from the DSN.');
+		}
+	}
+
+	/** @return iterable<Report> */
+	public function ofSwitches(): iterable
+	{
+		foreach (['messenger.enabled', 'session.enabled'] as $name) {
+			if ($this->settings->get("$name.variable") === false) {
+				yield new Report(
+					'setting-ignored',
+					"redislock.$name counts as true, although its environment variable is false",
+					'Write false in the configuration, because this setting is read when the container is compiled.',
+				);
+			}
+		}
+	}
+
+	/** @return iterable<Report> */
+	public function ofSession(): iterable
+	{
+		$hasOwnTtl = $this->settings->get('session.enabled')
+			&& $this->settings->get('session.ttl') !== Durations::DEFAULTS['session.ttl'];
+		if ($hasOwnTtl && Capabilities::hasLocks() && !Capabilities::renews()) {
+			yield Settings::ignored('session.ttl', 'the polyfill uses renew_for as the TTL', 'Install the extension');
+		}
+	}
+
+	/**
+	 * Compares a Client service that the application has defined with the client that the settings describe.
+	 *
+	 * @param bool $forTool also where only `bin/console redislock` differs from the client. That command does not
+	 *        adopt the client's values, because the lock of `run` would move in the middle of a deployment
+	 * @return list<Report>
+	 */
+	public function ofOwnClient(Client $client, bool $forTool): array
+	{
+		$dsn = $this->settings->dsn();
+		$names = array_keys(ClientSettings::ARGUMENTS);
+		$asked = array_map($this->settings->get(...), array_combine($names, $names));
+		$asked['prefix'] ??= Dsn::parse($dsn)->prefix();
+		$actual = ClientSettings::of($client);
+		$expected = ClientSettings::of(ClientFactory::create($dsn, ...array_values($asked)));
+		// A test that asks for a fake would reach the real servers.
+		$expected += $dsn === 'in-memory' ? ['servers' => $dsn] : [];
+		$asked['servers'] = $dsn === '' ? null : $dsn;
+		$variable = Host::variable('REDISLOCK_PREFIX');
+		if ($forTool && $asked['prefix'] === null && $variable !== false) {
+			$expected['prefix'] = $variable;
+		}
+		$reports = [];
+		foreach (array_diff_assoc(array_intersect_key($actual, $expected), $expected) as $name => $value) {
+			if ($asked[$name] !== null || ($forTool && in_array($name, ['servers', 'prefix'], true))) {
+				$reports[] = self::report($name, $value, $expected[$name]);
+			}
+		}
+		$rows = (new Prefix((bool) $this->settings->get('fence_by_prefix'), $dsn, $asked['prefix']))->get();
+		if ($rows !== null && $rows !== ($actual['prefix'] ?? $rows)) {
+			$reports[] = new Report(
+				'setting-ignored',
+				"redislock.fence_by_prefix does not use the prefix of the application's own Client",
+				"Set redislock.prefix to the client's prefix. "
+					. 'The IDs that once() has recorded so far then no longer count.',
+			);
+		}
+		return $reports;
+	}
+
+	private static function report(string $name, string $actual, string $expected): Report
+	{
+		return match ($name) {
+			'servers' => new Report(
+				'servers-differ',
+				"the application's own Client ignores redislock.dsn, so bin/console redislock uses other servers",
+				"The client has \"$actual\", and the command \"$expected\". Give both the same address, "
+					. 'at a time when no `run` is active.',
+			),
+			'prefix' => new Report(
+				'prefix-differs',
+				"the application's own Client ignores redislock.prefix, so bin/console redislock uses other keys",
+				"The client has \"$actual\", and the command \"$expected\". "
+					. "Set redislock.prefix to the client's prefix, at a time when no `run` is active.",
+			),
+			default => new Report(
+				'setting-ignored',
+				"redislock.$name does not apply to the application's own Client",
+				'Pass the value as the argument $' . ClientSettings::ARGUMENTS[$name]
+					. ' of that service, or remove the setting.',
+			),
+		};
+	}
+}
