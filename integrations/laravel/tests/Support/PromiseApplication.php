@@ -18,6 +18,8 @@ final class PromiseApplication implements Application
 {
 	private bool $isFenced = false;
 
+	private SetUp $setUp;
+
 	/** @param Closure(Closure, array): mixed $dispatch runs a job with this middleware */
 	public function __construct(private readonly CounterDatabase $database, private readonly Closure $dispatch)
 	{
@@ -31,6 +33,7 @@ final class PromiseApplication implements Application
 
 	public function connect(SetUp $setUp): void
 	{
+		$this->setUp = $setUp;
 		$settings = ['options' => $setUp->pdoOptions(), 'charset' => 'utf8'] + $this->database->settings();
 		$server = Arr::only($settings, 'database');
 		$replica = $setUp->hasReplica ? ['read' => $server, 'write' => $server] : [];
@@ -86,6 +89,8 @@ final class PromiseApplication implements Application
 	{
 		if ($this->isFenced) {
 			Fenced::once($id, $callback);
+		} elseif ($this->setUp->needsCommit) {
+			$this->transaction($callback);
 		} else {
 			$callback();
 		}

@@ -35,7 +35,7 @@ interface Application
 
 	public function transaction(Closure $work): mixed;
 
-	/** Without a lock, it only calls the callback. */
+	/** Without a lock it only calls the callback, or begins a transaction if the program must commit by itself. */
 	public function once(string $id, Closure $callback): void;
 
 	public function lastInsertId(): string;

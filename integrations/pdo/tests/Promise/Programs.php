@@ -61,7 +61,7 @@ final class Programs
 			'an unprepared DELETE' => fn ($db) => $db->exec('DELETE FROM items WHERE id = 3'),
 			'two writes' => fn ($db) => [$db->write(self::UPDATE), $db->write('DELETE FROM items WHERE id = 1')],
 			'an INSERT and its ID' => fn ($db) => [
-				$db->write('INSERT INTO notes (body) VALUES (?)', ['new']),
+				$db->write('INSERT INTO notes (title) VALUES (?)', ['new']),
 				$db->lastInsertId() === (string) current($db->rows('SELECT MAX(id) FROM notes')[0]),
 			],
 			'a write after a comment' => fn ($db) => $db->write("/* SELECT */ -- SELECT\n" . self::UPDATE),

@@ -68,12 +68,14 @@ final class SetUps
 	private static function ofPostgreSql(): array
 	{
 		$set = static fn (string $setting) => new SetUp(settings: ["SET $setting"]);
+		// Doctrine turns prepares off, and PHP 8.5 can then crash while it streams, even without a lock.
+		$streaming = ['PREFETCH' => 0] + (PHP_VERSION_ID < 80600 ? ['pgsql DISABLE_PREPARES' => false] : []);
 		return [
 			'a replica' => new SetUp(hasReplica: true),
-			'streaming' => new SetUp(['PREFETCH' => 0], isQuick: PHP_VERSION_ID >= 80500),
-			'streaming, with a replica' => new SetUp(['PREFETCH' => 0], hasReplica: true),
-			'streaming, turned on later' => new SetUp(attributes: ['PREFETCH' => 0]),
-			'streaming, with silent errors' => new SetUp(['PREFETCH' => 0], ['ERRMODE' => PDO::ERRMODE_SILENT]),
+			'streaming' => new SetUp($streaming, isQuick: PHP_VERSION_ID >= 80500),
+			'streaming, with a replica' => new SetUp($streaming, hasReplica: true),
+			'streaming, turned on later' => new SetUp(attributes: $streaming),
+			'streaming, with silent errors' => new SetUp($streaming, ['ERRMODE' => PDO::ERRMODE_SILENT]),
 			'chunks' => new SetUp(['pgsql CHUNK_SIZE' => 2]),
 			'chunks, with a replica' => new SetUp(['pgsql CHUNK_SIZE' => 2], hasReplica: true),
 			'emulated prepares' => new SetUp(['EMULATE_PREPARES' => true]),

@@ -48,7 +48,7 @@ final class Trial
 			'sqlite' => ['INTEGER', 'BLOB'],
 		};
 		$this->judge->exec("CREATE TABLE items (id INT PRIMARY KEY, billed INT, note TEXT, data $bytes)");
-		$this->judge->exec("CREATE TABLE notes (id $serial PRIMARY KEY, body TEXT)");
+		$this->judge->exec("CREATE TABLE notes (id $serial PRIMARY KEY, title TEXT)");
 		array_map(fn ($table) => $this->judge->exec("CREATE TABLE $table (id INT)"), $this->tables);
 	}
 
@@ -83,7 +83,10 @@ final class Trial
 				}
 			}
 			$hasWritten = $control['rows'] !== $untouched;
-			if ($hasWritten && $this->isTakenOver && !preg_match(self::REJECTIONS, (string) $stale['error'])) {
+			// Without exceptions, the program itself ignores SQLite's conflict.
+			$mayIgnore = $this->driver === 'sqlite' && isset($this->setUp->attributes['ERRMODE']);
+			$isRejected = preg_match(self::REJECTIONS, (string) $stale['error']) === 1;
+			if ($hasWritten && $this->isTakenOver && !$isRejected && !$mayIgnore) {
 				$broken[] = 'the stale job has ended with ' . ($stale['error'] ?? 'success');
 			}
 		}
@@ -112,7 +115,7 @@ final class Trial
 			$outcome['results'] = $this->application->runJob($job, $isFenced);
 			$outcome['rows'] = $this->committed();
 			// The worker's next job must find the connection as it would without a lock.
-			$next = fn () => [$this->application->write("INSERT INTO notes (body) VALUES ('next')"), $this->end()];
+			$next = fn () => [$this->application->write("INSERT INTO notes (title) VALUES ('next')"), $this->end()];
 			$this->application->runJob($next, isFenced: false);
 		} catch (Throwable $problem) {
 			$outcome['error'] = self::describe($problem);
@@ -128,7 +131,7 @@ final class Trial
 	private function disconnect(): void
 	{
 		$this->application->disconnect();
-		if ($this->connection?->get() !== null) {
+		if ($this->connection?->get() !== null || $this->setUp->hasReplica) {
 			// An exception can keep the connection and its row locks in a cycle.
 			gc_collect_cycles();
 		}
@@ -174,7 +177,7 @@ final class Trial
 	private function committed(): array
 	{
 		$counts = implode(', ', array_map(static fn (string $table) => "(SELECT COUNT(*) FROM $table)", $this->tables));
-		$queries = ['SELECT id, billed, note FROM items ORDER BY 1', 'SELECT body FROM notes ORDER BY 1'];
+		$queries = ['SELECT id, billed, note FROM items ORDER BY 1', 'SELECT title FROM notes ORDER BY 1'];
 		$queries[] = "SELECT $counts";
 		return array_map(fn (string $sql) => $this->judge->query($sql)->fetchAll(PDO::FETCH_NUM), $queries);
 	}

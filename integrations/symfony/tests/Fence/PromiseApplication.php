@@ -17,6 +17,8 @@ final class PromiseApplication implements Application
 {
 	private readonly Connection $db;
 
+	private SetUp $setUp;
+
 	public function __construct(private readonly Shop $shop)
 	{
 		$this->db = $shop->db;
@@ -34,6 +36,7 @@ final class PromiseApplication implements Application
 
 	public function connect(SetUp $setUp): void
 	{
+		$this->setUp = $setUp;
 		// Compiling a container for each set-up would take much longer.
 		$params = $this->db->getParams();
 		$params['driverOptions'] = $setUp->pdoOptions();
@@ -87,10 +90,12 @@ final class PromiseApplication implements Application
 	public function once(string $id, Closure $callback): void
 	{
 		$lock = $this->shop->service(Checkpoints::class)->locks()[0] ?? null;
-		if ($lock === null) {
-			$callback();
-		} else {
+		if ($lock !== null) {
 			$lock->once($id, $callback);
+		} elseif ($this->setUp->needsCommit) {
+			$this->transaction($callback);
+		} else {
+			$callback();
 		}
 	}
 

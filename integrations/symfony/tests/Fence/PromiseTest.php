@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence;
 
+use PDO;
 use PHPUnit\Framework\Attributes\Group;
 use RedisLock\Pdo\Tests\Promise\Application;
 use RedisLock\Pdo\Tests\Promise\SetUps;
@@ -19,7 +20,12 @@ final class PromiseTest extends FenceTestCase
 	{
 		$connection = [];
 		if (SetUps::of($driver)[$this->providedData()[1]]->hasReplica) {
-			$connection['replicas']['copy'] = ['url' => '%env(DATABASE_URL)%'];
+			$version = (new PDO(getenv('REDISLOCK_' . strtoupper($driver) . '_DSN')))->query('SELECT version()');
+			$connection = [
+				'driver' => "pdo_$driver",
+				'server_version' => preg_replace('/^PostgreSQL (\S+).*/', '$1', $version->fetchColumn()),
+				'replicas' => ['copy' => ['url' => '%env(DATABASE_URL)%']],
+			];
 		}
 		$settings = ['redislock' => ['unfenced_tables' => ['audit']], 'connections' => ['default' => $connection]];
 		return new PromiseApplication($this->shop($driver, $settings));
