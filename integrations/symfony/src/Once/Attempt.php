@@ -11,7 +11,7 @@ final class Attempt
 {
 	/**
 	 * Set if the last call has skipped a flagged ID. Earlier calls do not count, because a handler that works in pages
-	 * skips such IDs on its way.
+	 * skips such IDs on its way. With `strict`, every call counts.
 	 */
 	public ?Throwable $unfinished = null;
 

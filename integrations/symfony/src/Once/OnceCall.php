@@ -23,6 +23,10 @@ use RedisLock\Worker\Printable;
  */
 final class OnceCall
 {
+	/** Only with `strict`, because a correct handler may load an entity that every flush touches. */
+	private const EARLY_CHANGE = 'An entity was changed before once(), so every retry saves that change again. '
+		. 'Load and change it in the callback, or call flush() first if the change is safe to repeat';
+
 	/** @var array<int, self> those whose statements are watched, outermost first */
 	private static array $running = [];
 
@@ -34,11 +38,17 @@ final class OnceCall
 	/** The messages that the callback has dispatched with DispatchAfterCurrentBusStamp, and that have not gone out. */
 	public int $deferred = 0;
 
+	/** Kept, so that a callback which catches it cannot record its ID without the refused write. */
+	public ?CannotFenceException $refusal = null;
+
 	public readonly OnceLog $log;
 
 	private readonly Scope $scope;
 
 	private mixed $pdo = null;
+
+	private bool $reportsEarlyChange = false;
+	private bool $hasEarlyChange = false;
 
 	/** The class of a message that doctrine:// is about to insert. The next write shows on which connection. */
 	private ?string $sending = null;
@@ -50,6 +60,7 @@ final class OnceCall
 		array $claims,
 		private readonly Databases $databases,
 		?LoggerInterface $logger,
+		private readonly bool $refuses,
 	) {
 		$this->log = new OnceLog($id, static fn (string $level, string $line, array $context) =>
 			$logger?->log($level, Printable::text($line), Printable::context($context)));
@@ -80,6 +91,11 @@ final class OnceCall
 		$covering = array_filter(self::$running, static fn (self $call): bool => $call->pdo === $native);
 		foreach ($statement->kind === StatementKind::Read ? [] : $covering as $call) {
 			$call->hasWritten = true;
+			// The flush before the callback is only safe if an outer once() covers it.
+			if ($call->reportsEarlyChange && count($covering) === 1 && $call->mustNotRepeat($statement)) {
+				$call->hasEarlyChange = true;
+				$call->refuse(self::EARLY_CHANGE);
+			}
 		}
 		foreach ($statement->kind === StatementKind::Write ? self::current() : [] as $call) {
 			if ($covering === []) {
@@ -89,8 +105,9 @@ final class OnceCall
 		}
 	}
 
-	public function watch(Connection $db): void
+	public function watch(Connection $db, bool $reportsEarlyChange = false): void
 	{
+		$this->reportsEarlyChange = $reportsEarlyChange;
 		$this->pdo = $db->getNativeConnection();
 		self::$running[spl_object_id($this)] = $this;
 	}
@@ -117,14 +134,34 @@ final class OnceCall
 		unset(self::$running[spl_object_id($this)]);
 		$this->pdo = null;
 		$this->log->flush();
+		if ($this->hasEarlyChange) {
+			$this->log->write('warning', self::EARLY_CHANGE);
+		}
 	}
 
 	private function warnOfWrite(Statement $statement, mixed $native): void
 	{
 		if ($this->sending !== null) {
 			$this->beforeSend($this->sending, isToDatabase: false);
-		} elseif (!in_array($statement->table(), $this->databases->unfencedTables, true)) {
-			$this->log->wroteOn($this->databases->nameOf($native));
+		} elseif ($this->mustNotRepeat($statement)) {
+			$name = $this->databases->nameOf($native);
+			$this->log->wroteOn($name);
+			$this->refuse("The once() callback writes on the connection \"$name\", so a retry could repeat that write. "
+				. 'Give it its own once() on that connection. If it is safe to repeat, list its table in '
+				. 'unfenced_tables or wrap it in Unfenced::run()');
+		}
+	}
+
+	private function mustNotRepeat(Statement $statement): bool
+	{
+		return $statement->kind === StatementKind::Write
+			&& !in_array($statement->table(), $this->databases->unfencedTables, true);
+	}
+
+	private function refuse(string $problem): void
+	{
+		if ($this->refuses) {
+			throw $this->refusal ??= new CannotFenceException("redislock.strict: $problem");
 		}
 	}
 }

@@ -24,7 +24,7 @@ final class Handling
 	private readonly array $levels;
 
 	/** @var list<array{AckStamp, Envelope, ?Throwable, bool}> the last says that the message's work was committed */
-	private array $acknowledgements = [];
+	public array $acknowledgements = [];
 
 	public function __construct(private readonly Scope $scope, private readonly Connections $connections)
 	{
@@ -42,11 +42,6 @@ final class Handling
 		if ($this->scope->refusal() !== null) {
 			$this->connections->rollBackTo($this->levels);
 		}
-	}
-
-	public function hasAcknowledgements(): bool
-	{
-		return $this->acknowledgements !== [];
 	}
 
 	/** @param Throwable|null $failure what the bus threw, which has rolled its transaction back */

@@ -31,7 +31,7 @@ require __DIR__ . '/../../../../tests/system/docs/PaymentTrials.php';
 
 	public function __construct()
 	{
-		$this->kernel = new Kernel('payments', false);
+		$this->kernel = new Kernel('dev', false);
 		$this->kernel->boot();
 		$this->services = $this->kernel->getContainer()->get('test.service_container');
 		$this->db = $this->services->get('doctrine.dbal.default_connection');

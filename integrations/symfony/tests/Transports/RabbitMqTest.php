@@ -5,10 +5,15 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Transports;
 
 use PHPUnit\Framework\Attributes\Group;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Symfony\Tests\Support\RabbitMq;
+use RuntimeException;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpStamp;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
+use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
+use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
 /** Each type of exchange has two queues. The worker reads one, and the other must get each message once. */
 #[Group('rabbitmq')]
@@ -55,6 +60,28 @@ final class RabbitMqTest extends TransportTestCase
 		$this->assertSame(1, $this->failed());
 		$other->release();
 		$this->work('failed', fn (): bool => $this->app->notes() === ['a']);
+	}
+
+	public function testStrictFailsAMessageThatHasLostADeferredOneAndRefusesNoSend(): void
+	{
+		$this->start(more: ['environment' => 'dev', 'middleware' => [], 'redislock' => ['strict' => true]]);
+		$attempts = 0;
+		$toFanout = [new TransportNamesStamp('fanout'), ...$this->stamps()];
+		$handler = function ($db) use (&$attempts, $toFanout): void {
+			$lock = current($this->app->service(Checkpoints::class)->locks());
+			$lock->once('first', fn () => [
+				$this->app->dispatch(new Work(), ...$toFanout),
+				$this->app->dispatch(new Work(), new DispatchAfterCurrentBusStamp(), ...$toFanout),
+			]);
+			if ($attempts++ === 0) {
+				throw new RuntimeException('it fails');
+			}
+			$lock->once('second', fn () => $db->insert('notes', ['body' => 'second']));
+		};
+		$this->app->dispatch(new Work($handler), Shop::stamp(), new TransportNamesStamp('direct'), ...$this->stamps());
+		$this->work('direct', fn (): bool => $this->failed() === 1);
+		$sent = self::connect('fanout', 'fanout-own')->countMessagesInQueues();
+		$this->assertSame([2, ['second'], 1], [$attempts, $this->app->notes(), $sent]);
 	}
 
 	protected static function names(): array

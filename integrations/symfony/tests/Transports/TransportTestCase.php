@@ -123,11 +123,12 @@ abstract class TransportTestCase extends FenceTestCase
 	/**
 	 * @param string|null $route the transport that a middleware picks
 	 * @param array<string, mixed> $settings of redislock.messenger
+	 * @param array<string, mixed> $more replaces settings of the Shop
 	 */
-	protected function start(?string $route = null, array $settings = []): void
+	protected function start(?string $route = null, array $settings = [], array $more = []): void
 	{
 		$failed = ['dsn' => 'doctrine://default?auto_setup=0&queue_name=failed', 'options' => ['use_notify' => false]];
-		$this->app = $this->shop('pgsql', [
+		$this->app = $this->shop('pgsql', $more + [
 			'middleware' => ['outer', 'doctrine_transaction', 'inner'],
 			'redislock' => ['timeout' => 30, 'messenger' => ['min_delay' => 0, 'max_delay' => 0.005] + $settings],
 			'messenger' => ['failure_transport' => 'failed', 'transports' => compact('failed') + $this->transports()],

@@ -10,6 +10,7 @@ use RedisLock\LostException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Messenger\Connections;
 use RedisLock\Symfony\Messenger\HeldLock;
+use RedisLock\Symfony\Messenger\Releaser;
 use RedisLock\Symfony\Messenger\Requirement;
 use RedisLock\Symfony\Reload\EarlyReads;
 use RedisLock\Worker\Printable;
@@ -46,13 +47,13 @@ final class Dispatches
 
 	public function current(): ?Dispatch
 	{
-		return $this->innermost[self::fiber()] ?? null;
+		return $this->innermost[$this->fiber()] ?? null;
 	}
 
 	/** @param Closure(Dispatch): Envelope $work runs in a new Dispatch */
 	public function run(Envelope $envelope, ?EarlyReads $earlyReads, Closure $work): Envelope
 	{
-		$fiber = self::fiber();
+		$fiber = $this->fiber();
 		$outer = $this->current();
 		// A worker may run inside a handler. Its messages do not belong to that handler's work.
 		$dispatch = new Dispatch($envelope->last(ConsumedByWorkerStamp::class) === null ? $outer : null, $earlyReads);
@@ -190,9 +191,8 @@ final class Dispatches
 		return array_sum($this->connections->transactionLevels()) > 0;
 	}
 
-	private static function fiber(): int
+	private function fiber(): int
 	{
-		$fiber = Fiber::getCurrent();
-		return $fiber === null ? 0 : spl_object_id($fiber);
+		return spl_object_id(Fiber::getCurrent() ?? $this);
 	}
 }

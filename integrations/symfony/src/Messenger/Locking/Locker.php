@@ -15,10 +15,12 @@ use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Config\Timeouts;
 use RedisLock\Symfony\LockName;
 use RedisLock\Symfony\Messenger\CheckpointRenewal;
+use RedisLock\Symfony\Messenger\Contention;
 use RedisLock\Symfony\Messenger\HandlerGuard;
 use RedisLock\Symfony\Messenger\HeldLock;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\Messenger\Releaser;
 use RedisLock\Symfony\Messenger\Requirement;
 use RedisLock\Symfony\Messenger\SkipEntityReloadStamp;
 use RedisLock\Symfony\Writes\FencedWrites;
@@ -212,14 +214,14 @@ final class Locker
 
 	private function withLock(Envelope $envelope, HeldLock $held): Envelope
 	{
-		$lock = $held->lock;
-		$lock->useOnce($this->writes?->once());
+		$held->lock->useOnce($this->writes?->once);
 		$others = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
 		$acknowledge = $envelope->last(AckStamp::class);
 		if ($acknowledge !== null) {
 			$acknowledge = $this->dispatches->finishOnAck($held, $acknowledge);
 			$envelope = $envelope->withoutAll(AckStamp::class)->with($acknowledge);
 		}
-		return $envelope->withoutAll(HandlerArgumentsStamp::class)->with(new HandlerArgumentsStamp([$lock, ...$others]));
+		$arguments = new HandlerArgumentsStamp([$held->lock, ...$others]);
+		return $envelope->withoutAll(HandlerArgumentsStamp::class)->with($arguments);
 	}
 }
