@@ -13,18 +13,21 @@ use Illuminate\Contracts\Foundation\Application;
  */
 final class Environment
 {
-	/** A boolean in the container. The setting app.env would not do, because it ignores --env and can be cached. */
+	/** Bound in a test's container. The setting app.env would not do, because it ignores --env and can be cached. */
 	private const BOOTED_AS_TEST = 'redislock.booted-as-test';
 
 	public static function remember(Application $app): void
 	{
-		$app->instance(self::BOOTED_AS_TEST, $app->runningUnitTests() || defined('PHPUNIT_COMPOSER_INSTALL'));
+		$markIf = static fn (bool $isTest) => $isTest ? $app->instance(self::BOOTED_AS_TEST, true) : null;
+		$markIf(defined('PHPUNIT_COMPOSER_INSTALL'));
+		// Until it has booted, another provider may still change the environment.
+		$app->booted(static fn () => $markIf($app->runningUnitTests()));
 	}
 
 	/** Whether a test is running, even one that pretends to be in another environment. */
 	public static function isTest(): bool
 	{
-		return app()->runningUnitTests() || (app()[self::BOOTED_AS_TEST] ?? false);
+		return app()->runningUnitTests() || app()->bound(self::BOOTED_AS_TEST);
 	}
 
 	/** A laptop or a test is expected to have other cache stores and extensions than the production servers. */
