@@ -16,8 +16,9 @@ sql() { php -r '(new PDO("sqlite:main.db"))->exec($argv[1]);' "$1"; }
 
 create_laravel() {
 	composer_here create-project --no-install laravel/laravel:^12 .
-	php -r '$package = json_decode(file_get_contents("composer.json"), true);
-		file_put_contents("composer.json", json_encode(array_diff_key($package, ["require-dev" => true])));'
+	php -r '$package = json_decode(file_get_contents("composer.json"));
+		unset($package->{"require-dev"});
+		file_put_contents("composer.json", json_encode($package));'
 	require_packages laravel/framework:^12
 	printf '%s\n' APP_ENV=production APP_DEBUG=false "APP_KEY=base64:$(head -c 32 /dev/zero | base64)" DB_CONNECTION=sqlite "DB_DATABASE=$PWD/main.db" \
 		SESSION_DRIVER=array CACHE_STORE=redis "REDIS_HOST=$TEST_REDIS_SOCKET" REDIS_PORT=0 >.env

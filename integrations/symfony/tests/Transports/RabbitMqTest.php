@@ -64,7 +64,10 @@ final class RabbitMqTest extends TransportTestCase
 
 	public function testStrictFailsAMessageThatHasLostADeferredOneAndRefusesNoSend(): void
 	{
-		$this->start(more: ['environment' => 'dev', 'middleware' => [], 'redislock' => ['strict' => true]]);
+		// Without the bus's transaction, which would roll the ID back with the first attempt.
+		$strict = ['environment' => 'dev', 'redislock' => ['strict' => true]];
+		$this->start(more: $strict + ['middleware' => ['outer', 'inner']]);
+		$this->app->service('outer')->around = null;
 		$attempts = 0;
 		$toFanout = [new TransportNamesStamp('fanout'), ...$this->stamps()];
 		$handler = function ($db) use (&$attempts, $toFanout): void {
