@@ -1,11 +1,10 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Locks;
+namespace RedisLock\Symfony;
 
 use Closure;
-use RedisLock\Symfony\LockStore;
-use RedisLock\Symfony\SemaphoreStore;
+use RedisLock\Symfony\Locks\FatalError;
 use RedisLock\Worker\Uninterrupted;
 use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\Lock;
@@ -16,6 +15,8 @@ use Symfony\Component\Semaphore\Semaphore;
  * Lets a store acquire a lock, and have Symfony record that, without an interruption in between. Symfony's Lock and
  * Semaphore only record an acquisition after the store has returned, and without that record their destructors release
  * nothing. isAcquired() makes the same record, so it is called within the step.
+ *
+ * A container that was compiled in debug mode includes the traits of its services by path, so this file cannot move.
  *
  * @internal
  */
