@@ -43,6 +43,14 @@ final class FenceGuessesTest extends DatabaseTestCase
 		$this->assertSame(0, $this->database->committed());
 	}
 
+	public function testAProcedureThatCommitsMayReturnRowsWithoutAutocommitOnMysql(): void
+	{
+		$this->useDatabase('mysql', ['options' => [PDO::ATTR_AUTOCOMMIT => false]]);
+		$this->database->pdo->exec('CREATE PROCEDURE bill() BEGIN UPDATE counters SET n = 1; COMMIT; SELECT 7 n; END');
+		$rows = $this->runSynchronously(static fn () => DB::select('CALL bill()'), [Fenced::writes('a')]);
+		$this->assertEquals([7, 1], [$rows[0]->n, $this->database->committed()]);
+	}
+
 	/** The error ends the transaction, and PDO goes on reporting it. */
 	public function testAWriteAfterASilentDeadlockIsCheckedOnMysql(): void
 	{

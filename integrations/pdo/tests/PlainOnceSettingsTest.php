@@ -61,6 +61,28 @@ final class PlainOnceSettingsTest extends TestCase
 		$this->assertCount(2, array_unique($names[1]));
 	}
 
+	public function testASubclassThatCountsItsTransactionsOnPostgreSql(): void
+	{
+		$guard = new FenceGuard(new class (Server::fresh('pgsql')->dsn) extends PDO {
+			public function inTransaction(): bool
+			{
+				return false;
+			}
+		});
+		$guard->claim('a', 7);
+		$this->assertTrue($guard->once('a', 7, 'id', static fn () => null));
+	}
+
+	/** Before PHP 8.5, the attribute has no effect. */
+	public function testAStreamedResultDoesNotPassForATransaction(): void
+	{
+		$pdo = Server::fresh('pgsql')->connect([PDO::ATTR_PREFETCH => 0]);
+		$statement = $pdo->query('SELECT id FROM writes');
+		$statement->fetch();
+		$this->expectException(NotInTransactionException::class);
+		(new FenceGuard($pdo))->check('a', 7);
+	}
+
 	#[TestWith(['mysql', "SET lc_messages = 'de_DE'"])]
 	public function testAnEndedTransactionIsNoticedInAnyLanguage(string $driver, string $setting): void
 	{
