@@ -8,9 +8,9 @@ use App\Jobs\PlainJob;
 use App\Jobs\ScriptedJob;
 use ArrayObject;
 use Illuminate\Log\Events\MessageLogged;
+use Illuminate\Queue\Events\JobFailed;
 use Illuminate\Support\Facades\Artisan;
 use Illuminate\Support\Facades\Cache;
-use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
 use PHPUnit\Framework\Attributes\DataProvider;
 use RedisLock\Laravel\Events\FencedJobSkipped;
@@ -76,6 +76,8 @@ final class SkippedJobTest extends ContendedQueueTestCase
 			'the log throws' => Event::listen(fn (MessageLogged $line) => throw new RuntimeException()),
 			'a fake' => Event::fake(FencedJobSkipped::class),
 		};
+		$failures = new ArrayObject();
+		Event::listen(fn (JobFailed $event) => $failures->append($event->exception));
 		($lock = Cache::lock('a', 6000))->get();
 		dispatch(self::job('parked'));
 		dispatch((new PlainJob('released'))->through([(new Fenced('a'))->requeueFor(6000)->releaseAfter(600)]));
@@ -86,7 +88,7 @@ final class SkippedJobTest extends ContendedQueueTestCase
 		$this->travel(601)->seconds();
 		$this->runJobs(3);
 		$this->assertEqualsCanonicalizing(['parked', 'released'], $this->jobsThatSaid());
-		$this->assertSame([0, 0], [$this->jobsInQueue(), DB::table('failed_jobs')->count()]);
+		$this->assertSame([0, 0], [$this->jobsInQueue(), count($failures)]);
 		$this->assertCount($obstacle === 'a listener throws' ? 3 : 0, $reports);
 		if ($obstacle === 'a fake') {
 			Event::assertDispatchedTimes(FencedJobSkipped::class, 3);
