@@ -4,11 +4,14 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\FencedJob;
+use App\Jobs\ScriptedJob;
 use Illuminate\Cache\ArrayLock;
 use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\Exceptions;
 use LogicException;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
+use RedisLock\LostException;
 use RedisLock\NotAcquiredException;
 
 /** What the tests of an application have, whose cache store is "array". */
@@ -18,6 +21,13 @@ final class ArrayStoreTest extends ApplicationTestCase
 	{
 		parent::setUp();
 		config(['cache.default' => 'array', 'queue.default' => 'sync']);
+	}
+
+	public function testALockThatATestHasBrokenIsNotBlamedOnItsTtl(): void
+	{
+		Exceptions::fake();
+		dispatch_sync(new ScriptedJob(static fn () => Cache::lock('a')->forceRelease(), [new Fenced('a')]));
+		Exceptions::assertReported(static fn (LostException $lost) => str_contains($lost->getMessage(), 'by force'));
 	}
 
 	public function testLocks(): void
