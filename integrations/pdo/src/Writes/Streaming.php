@@ -32,6 +32,12 @@ final class Streaming
 		$this->hasOpenResult = false;
 	}
 
+	/** The next result is buffered, but PHP turns its unread rows into nulls when it streams another statement. */
+	public function buffering(): void
+	{
+		$this->hasOpenResult = !$this->isInTransaction;
+	}
+
 	public function began(): void
 	{
 		$this->isInTransaction = true;

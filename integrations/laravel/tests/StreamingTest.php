@@ -1,0 +1,54 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use Closure;
+use Illuminate\Support\Facades\DB;
+use PDO;
+use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+
+/** PostgreSQL only streams since PHP 8.5. On an older PHP, these programs run with buffered results. */
+final class StreamingTest extends DatabaseTestCase
+{
+	private const READ = 'SELECT generate_series(1, 3) AS id';
+
+	protected function setUp(): void
+	{
+		parent::setUp();
+		$this->useDatabase('pgsql', ['options' => [PDO::ATTR_PREFETCH => 0]]);
+	}
+
+	#[TestWith(["INSERT INTO notes (body) VALUES ('a') RETURNING id"])]
+	#[TestWith(['TRUNCATE notes'])]
+	public function testDroppingAnOldStatementKeepsTheRowsOfANewOne(string $write): void
+	{
+		$this->assertSame([1, 2, 3], $this->runFenced(static function () use ($write): array {
+			$statement = DB::getPdo()->query(self::READ);
+			$statement->fetchAll();
+			DB::statement($write);
+			$statement = DB::getPdo()->query(self::READ);
+			return $statement->fetchAll(PDO::FETCH_COLUMN);
+		}));
+	}
+
+	public function testAJobMayQueryWhileItReadsTheRowsOfAWrite(): void
+	{
+		$job = static function (): array {
+			$bodies = [];
+			foreach (DB::cursor("INSERT INTO notes (body) VALUES ('a'), ('b') RETURNING body") as $row) {
+				$bodies[] = $row->body;
+				DB::table('counters')->increment('n');
+			}
+			return $bodies;
+		};
+		$this->assertSame(['a', 'b'], $this->runFenced($job));
+	}
+
+	private function runFenced(Closure $job): mixed
+	{
+		return $this->runSynchronously($job, [Fenced::writes('a')]);
+	}
+}
