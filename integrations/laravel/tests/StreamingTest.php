@@ -47,6 +47,24 @@ final class StreamingTest extends DatabaseTestCase
 		$this->assertSame(['a', 'b'], $this->runFenced($job));
 	}
 
+	public function testPreparingAStatementLeavesAResultAlone(): void
+	{
+		$this->assertSame([1, 2, 3], $this->runFenced(static function (): array {
+			$statement = DB::getPdo()->query(self::READ);
+			DB::getPdo()->prepare('DELETE FROM notes WHERE id = ?');
+			return $statement->fetchAll(PDO::FETCH_COLUMN);
+		}));
+	}
+
+	public function testACursorIsNotReportedAsATransaction(): void
+	{
+		$this->assertFalse($this->runFenced(static function (): bool {
+			$cursor = DB::cursor(self::READ);
+			$cursor->current();
+			return DB::getPdo()->inTransaction();
+		}));
+	}
+
 	private function runFenced(Closure $job): mixed
 	{
 		return $this->runSynchronously($job, [Fenced::writes('a')]);
