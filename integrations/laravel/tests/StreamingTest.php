@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Tests;
 use Closure;
 use Illuminate\Support\Facades\DB;
 use PDO;
+use PDOException;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
@@ -63,6 +64,23 @@ final class StreamingTest extends DatabaseTestCase
 			$cursor->current();
 			return DB::getPdo()->inTransaction();
 		}));
+	}
+
+	public function testFencedTransactionDoesNotSilentlyEndACursor(): void
+	{
+		$job = static function (object $job): array {
+			$ids = [];
+			foreach (DB::cursor(self::READ) as $row) {
+				$ids[] = $job->fencedTransaction(static fn () => $row->id);
+			}
+			return $ids;
+		};
+		try {
+			$this->assertSame([1, 2, 3], $this->runSynchronously($job, [new Fenced('a')]));
+		} catch (PDOException $problem) {
+			// DB::transaction() fails in the same way.
+			$this->assertSame('There is already an active transaction', $problem->getMessage());
+		}
 	}
 
 	private function runFenced(Closure $job): mixed
