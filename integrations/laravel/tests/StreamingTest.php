@@ -10,6 +10,7 @@ use PDOException;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+use RedisLock\Pdo\FenceGuard;
 
 /** PostgreSQL only streams since PHP 8.5. On an older PHP, these programs run with buffered results. */
 final class StreamingTest extends DatabaseTestCase
@@ -81,6 +82,16 @@ final class StreamingTest extends DatabaseTestCase
 			// DB::transaction() fails in the same way.
 			$this->assertSame('There is already an active transaction', $problem->getMessage());
 		}
+	}
+
+	public function testAConnectionSurvivesAnErrorInTheGuardsFirstQuery(): void
+	{
+		$guard = new FenceGuard(DB::getPdo(), 'missing');
+		$this->assertThrows(static fn () => $guard->claim('a', 1), PDOException::class);
+		// Overwrite the memory of the failed statement, so that PHP crashes if it still uses that.
+		$filler = array_map(static fn (int $i) => str_repeat("\xff", 56 + $i % 32), range(1, 100_000));
+		$this->assertCount(3, DB::select(self::READ));
+		unset($filler);
 	}
 
 	private function runFenced(Closure $job): mixed
