@@ -51,6 +51,20 @@ final class FenceGuessesTest extends DatabaseTestCase
 		$this->assertEquals([7, 1], [$rows[0]->n, $this->database->committed()]);
 	}
 
+	#[TestWith(['redislock:clean-up'])]
+	#[TestWith(['redislock:once old --forget --force'])]
+	public function testACommandCommitsWithoutAutocommitOnMysql(string $command): void
+	{
+		$this->useDatabase('mysql');
+		$guard = new FenceGuard($this->database->pdo);
+		$guard->once('a', strtotime('-100 days') * 1_000_000, 'old', static fn () => null);
+		$guard->claim('a', $now = time() * 1_000_000);
+		DB::unprepared('SET autocommit = 0');
+		$this->artisan($command)->assertSuccessful()->run();
+		$this->assertFalse(DB::getPdo()->inTransaction());
+		$this->assertTrue($guard->once('a', $now, 'old', static fn () => null));
+	}
+
 	/** The error ends the transaction, and PDO goes on reporting it. */
 	public function testAWriteAfterASilentDeadlockIsCheckedOnMysql(): void
 	{

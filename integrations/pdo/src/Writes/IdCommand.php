@@ -50,6 +50,7 @@ final class IdCommand
 		} catch (ValueError $invalid) {
 			return $this->end(self::INVALID, "{$invalid->getMessage()}.");
 		}
+		$wasInTransaction = $this->raw->pdo()->inTransaction();
 		$recorded = $row->read($this->raw);
 		$this->show($id, $recorded);
 		if (!$resolve && !$forget) {
@@ -66,6 +67,9 @@ final class IdCommand
 			return $this->end(self::REFUSED, 'Nothing was changed. To proceed, answer yes or pass --force.');
 		}
 		$isDone = $resolve ? $row->resolve($this->raw, $recorded) : $row->forget($this->raw, $recorded);
+		if (!$wasInTransaction) {
+			$this->raw->dialect->commitImplicit($this->raw->pdo());
+		}
 		if (!$isDone) {
 			return $this->end(self::REFUSED, 'Nothing was changed, because another process modified this ID in the '
 				. 'meantime. Run the command again.');
