@@ -51,6 +51,20 @@ final class FenceGuessesTest extends DatabaseTestCase
 		$this->assertEquals([7, 1], [$rows[0]->n, $this->database->committed()]);
 	}
 
+	public function testARejectedCommitDoesNotFailTheNextJobWithoutAutocommitOnMysql(): void
+	{
+		$this->useDatabase('mysql');
+		DB::unprepared('SET autocommit = 0');
+		$this->assertRejected(function (): void {
+			DB::table('counters')->increment('n');
+			$this->takeOver();
+			DB::unprepared('COMMIT');
+		}, Fenced::writes('a'));
+		$next = static fn () => [DB::table('counters')->increment('n'), DB::unprepared('COMMIT')];
+		$this->runSynchronously($next, [Fenced::writes('b')]);
+		$this->assertSame(1, $this->database->committed());
+	}
+
 	#[TestWith(['redislock:clean-up'])]
 	#[TestWith(['redislock:once old --forget --force'])]
 	public function testACommandCommitsWithoutAutocommitOnMysql(string $command): void
