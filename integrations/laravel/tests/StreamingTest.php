@@ -20,7 +20,12 @@ final class StreamingTest extends DatabaseTestCase
 	protected function setUp(): void
 	{
 		parent::setUp();
-		$this->useDatabase('pgsql', ['options' => [PDO::ATTR_PREFETCH => 0]]);
+		if ($this->dataName() === 'mysql') {
+			// @: PHP 8.5 has deprecated this name.
+			$this->useDatabase('mysql', ['options' => [@PDO::MYSQL_ATTR_USE_BUFFERED_QUERY => false]]);
+		} else {
+			$this->useDatabase('pgsql', ['options' => [PDO::ATTR_PREFETCH => 0]]);
+		}
 	}
 
 	#[TestWith(["INSERT INTO notes (body) VALUES ('a') RETURNING id"])]
@@ -47,6 +52,30 @@ final class StreamingTest extends DatabaseTestCase
 			return $bodies;
 		};
 		$this->assertSame(['a', 'b'], $this->runFenced($job));
+	}
+
+	#[TestWith([], 'pgsql')]
+	#[TestWith([], 'mysql')]
+	public function testARawStatementCanBeReadInAnyUsualWayAfterAWrite(): void
+	{
+		$row = static fn (int $id): string => "SELECT $id AS id, NULL AS note";
+		$sql = implode(' UNION ALL ', array_map($row, range(1, 8)));
+		foreach ([[], [PDO::FETCH_ASSOC], [PDO::FETCH_COLUMN]] as $ofRest) {
+			$read = static fn (\PDOStatement $rows): string => var_export([
+				...array_map($rows->fetch(...), [PDO::FETCH_ASSOC, PDO::FETCH_NUM, PDO::FETCH_OBJ, PDO::FETCH_BOTH]),
+				$rows->fetchColumn(),
+				$rows->fetchColumn(1),
+				$rows->fetchAll(...$ofRest),
+				$rows->fetchColumn(),
+			], true);
+			$job = static function () use ($sql, $read): string {
+				$rows = DB::getReadPdo()->query($sql);
+				DB::table('counters')->increment('n');
+				return $read($rows);
+			};
+			$this->assertSame($read($this->database->pdo->query($sql)), $this->runFenced($job));
+		}
+		$this->assertSame(3, $this->database->committed());
 	}
 
 	public function testPreparingAStatementLeavesAResultAlone(): void

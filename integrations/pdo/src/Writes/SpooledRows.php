@@ -4,6 +4,8 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Writes;
 
 use Closure;
+use PDO;
+use RedisLock\Pdo\CannotFenceException;
 use RuntimeException;
 use SplTempFileObject;
 use stdClass;
@@ -16,6 +18,10 @@ use stdClass;
  */
 final class SpooledRows
 {
+	private const OTHER_MODE = 'The rows of an unbuffered result were set aside for another statement on its fenced '
+		. 'connection, and cannot be fetched in this way now. Give each column its own name, and fetch all rows as '
+		. 'arrays of one kind';
+
 	private readonly SplTempFileObject $file;
 
 	private int $unread = 0;
@@ -23,7 +29,8 @@ final class SpooledRows
 	/** Whether all rows were added. Otherwise next() throws, so that a failure does not look like the last row. */
 	private bool $isComplete = false;
 
-	public function __construct()
+	/** @param int $mode PDO's fetch mode for the rows that are added */
+	public function __construct(private readonly int $mode, private readonly int $columnCount)
 	{
 		$this->file = new SplTempFileObject();
 	}
@@ -42,8 +49,46 @@ final class SpooledRows
 		return $this->unread;
 	}
 
+	/** @return mixed the next row in this fetch mode, or false after the last row */
+	public function next(int $mode): mixed
+	{
+		$row = $this->read();
+		if ($row === false || $mode === PDO::FETCH_DEFAULT || $mode === $this->mode) {
+			return $row;
+		}
+		$named = $this->mode === PDO::FETCH_ASSOC
+			? $row
+			: array_filter((array) $row, is_string(...), ARRAY_FILTER_USE_KEY);
+		if (count($named) !== $this->columnCount) {
+			throw new CannotFenceException(self::OTHER_MODE);
+		}
+		return match ($mode) {
+			PDO::FETCH_ASSOC => $named,
+			PDO::FETCH_NUM => array_values($named),
+			PDO::FETCH_OBJ => (object) $named,
+			PDO::FETCH_COLUMN => reset($named),
+			default => throw new CannotFenceException(self::OTHER_MODE),
+		};
+	}
+
 	/** @return mixed false after the last row */
-	public function next(): mixed
+	public function nextColumn(int $column): mixed
+	{
+		$row = $this->next(PDO::FETCH_NUM);
+		return $row === false ? false : $row[$column];
+	}
+
+	/** @return list<mixed> the remaining rows in this fetch mode */
+	public function rest(int $mode): array
+	{
+		$rows = [];
+		while ($this->unread > 0 || !$this->isComplete) {
+			$rows[] = $this->next($mode);
+		}
+		return $rows;
+	}
+
+	private function read(): mixed
 	{
 		if (!$this->isComplete) {
 			throw new RuntimeException(

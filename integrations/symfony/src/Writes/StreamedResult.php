@@ -5,7 +5,7 @@ namespace RedisLock\Symfony\Writes;
 
 use Doctrine\DBAL\Driver\Middleware\AbstractResultMiddleware;
 use Doctrine\DBAL\Driver\Result;
-use RedisLock\Pdo\CannotFenceException;
+use PDO;
 use RedisLock\Pdo\Writes\SpooledRows;
 
 /**
@@ -17,7 +17,8 @@ final class StreamedResult extends AbstractResultMiddleware
 {
 	private ?SpooledRows $spooled = null;
 
-	private bool $isReadByPosition = false;
+	/** The fetch mode in which the last row was read. */
+	private int $mode = PDO::FETCH_ASSOC;
 
 	/** @var int<0, max> */
 	private readonly int $rowCount;
@@ -31,33 +32,22 @@ final class StreamedResult extends AbstractResultMiddleware
 	/** Takes the unread rows off the connection, which can then run another statement. */
 	public function spool(): self
 	{
-		$this->spooled = new SpooledRows();
-		$this->spooled->fill($this->isReadByPosition ? parent::fetchNumeric(...) : parent::fetchAssociative(...));
+		$this->spooled = new SpooledRows($this->mode, $this->columnCount());
+		$fetch = $this->mode === PDO::FETCH_NUM ? parent::fetchNumeric(...) : parent::fetchAssociative(...);
+		$this->spooled->fill($fetch);
 		return $this;
 	}
 
 	public function fetchNumeric(): array|false
 	{
-		if ($this->spooled === null) {
-			$this->isReadByPosition = true;
-			return parent::fetchNumeric();
-		}
-		$row = $this->spooled->next();
-		if ($row !== false && count($row) < $this->columnCount()) {
-			throw new CannotFenceException('Each column of a streamed result needs its own name in a fenced handler');
-		}
-		return $row === false ? false : array_values($row);
+		$this->mode = PDO::FETCH_NUM;
+		return $this->spooled?->next($this->mode) ?? parent::fetchNumeric();
 	}
 
 	public function fetchAssociative(): array|false
 	{
-		if ($this->spooled === null) {
-			$this->isReadByPosition = false;
-			return parent::fetchAssociative();
-		}
-		return $this->isReadByPosition
-			? throw new CannotFenceException('A fenced handler must fetch all rows of a streamed result in one way')
-			: $this->spooled->next();
+		$this->mode = PDO::FETCH_ASSOC;
+		return $this->spooled?->next($this->mode) ?? parent::fetchAssociative();
 	}
 
 	public function fetchOne(): mixed
