@@ -145,10 +145,10 @@ final class OnceCall
 			$this->beforeSend($this->sending, isToDatabase: false);
 		} elseif ($this->mustNotRepeat($statement)) {
 			$name = $this->databases->nameOf($native);
-			$this->log->wroteOn($name);
 			$this->refuse("The once() callback writes on the connection \"$name\", so a retry could repeat that write. "
 				. 'Give it its own once() on that connection. If it is safe to repeat, list its table in '
 				. 'unfenced_tables or wrap it in Unfenced::run()');
+			$this->log->wroteOn($name);
 		}
 	}
 

@@ -69,6 +69,7 @@ final class StrictTest extends FenceTestCase
 		} else {
 			$this->assertSame([['CannotFenceException', 'CannotFenceException'], [0, 0], 0], $outcome);
 			$this->assertStringMatchesFormat('%s"other"%sunfenced_tables%sUnfenced::run()', $refusal->getMessage());
+			$this->assertSame('', $this->warnings(), 'nothing has been written');
 		}
 	}
 
