@@ -4,6 +4,8 @@ A job with renewFor that attaches to a lease within the safety margin runs
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 
