@@ -4,7 +4,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence;
 
+use PDO;
 use PHPUnit\Framework\Attributes\Group;
+use RedisLock\Pdo\Dialect\Sql;
 use RedisLock\Pdo\Tests\Promise\SetUps;
 
 require_once __DIR__ . '/../../../pdo/tests/Promise/load.php';
@@ -39,6 +41,18 @@ final class StreamingTest extends FenceTestCase
 		$result->free();
 		$shop->handle(fn ($db) => $db->executeStatement('UPDATE counters SET n = n + 1'));
 		$this->assertSame([3, 3], $shop->counters());
+	}
+
+	public function testOurQueriesLeaveNoFreedStatementBehindWithoutPrepares(): void
+	{
+		// On a later PHP, an application without prepares relies on PHP's own fix.
+		$options = [PDO::ATTR_PREFETCH => 0, PDO::ATTR_EMULATE_PREPARES => PHP_VERSION_ID <= 80509];
+		$pdo = new PDO(getenv('REDISLOCK_PGSQL_DSN'), options: $options);
+		$this->assertSame([[1], [2], [3]], Sql::rows($pdo, self::READ));
+		// Overwrite the memory of our statements, so that PHP crashes if it still uses that.
+		$filler = array_map(static fn (int $i) => str_repeat("\xff", 56 + $i % 32), range(1, 100_000));
+		$this->assertSame([1, 2, 3], $pdo->query(self::READ)->fetchAll(PDO::FETCH_COLUMN));
+		unset($filler);
 	}
 
 	private function streamingShop(): Shop
