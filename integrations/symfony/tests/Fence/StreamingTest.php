@@ -43,16 +43,15 @@ final class StreamingTest extends FenceTestCase
 		$this->assertSame([3, 3], $shop->counters());
 	}
 
-	public function testOurQueriesLeaveNoFreedStatementBehindWithoutPrepares(): void
+	/** Those versions of PHP keep a pointer to an unprepared statement after they have freed it. */
+	public function testOurQueriesAreOnlyPreparedWherePhpCouldOtherwiseCrash(): void
 	{
-		// On a later PHP, an application without prepares relies on PHP's own fix.
-		$options = [PDO::ATTR_PREFETCH => 0, PDO::ATTR_EMULATE_PREPARES => PHP_VERSION_ID <= 80509];
+		$options = [PDO::ATTR_PREFETCH => 0, PDO::ATTR_EMULATE_PREPARES => true];
 		$pdo = new PDO(getenv('REDISLOCK_PGSQL_DSN'), options: $options);
-		$this->assertSame([[1], [2], [3]], Sql::rows($pdo, self::READ));
-		// Overwrite the memory of our statements, so that PHP crashes if it still uses that.
-		$filler = array_map(static fn (int $i) => str_repeat("\xff", 56 + $i % 32), range(1, 100_000));
-		$this->assertSame([1, 2, 3], $pdo->query(self::READ)->fetchAll(PDO::FETCH_COLUMN));
-		unset($filler);
+		// The first query finds out whether the connection streams.
+		Sql::rows($pdo, self::READ);
+		$isPrepared = Sql::rows($pdo, 'SELECT name FROM pg_prepared_statements') !== [];
+		$this->assertSame(PHP_VERSION_ID >= 80500 && PHP_VERSION_ID <= 80509, $isPrepared);
 	}
 
 	private function streamingShop(): Shop
