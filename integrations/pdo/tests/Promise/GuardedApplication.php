@@ -15,6 +15,8 @@ final class GuardedApplication implements Application
 {
 	private const FENCE = 7;
 
+	private const SNAPSHOT_CONFLICT = 1020;
+
 	private readonly PDO $judge;
 
 	private ?PDO $pdo = null;
@@ -142,6 +144,13 @@ final class GuardedApplication implements Application
 			} else {
 				$this->guard->once('a', self::FENCE, $id, $callback);
 			}
+		} catch (PDOException $problem) {
+			if (($problem->errorInfo[1] ?? null) !== self::SNAPSHOT_CONFLICT) {
+				throw $problem;
+			}
+			// Without autocommit, the program's read was part of this transaction. The manual says to try again.
+			$this->pdo->exec('ROLLBACK');
+			$this->guard->once('a', self::FENCE, $id, $callback);
 		} finally {
 			$this->level--;
 		}

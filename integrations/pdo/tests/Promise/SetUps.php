@@ -118,6 +118,11 @@ final class SetUps
 			'read committed' => $set('SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED'),
 			'serializable' => $set('SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE'),
 			'snapshot isolation' => $set('innodb_snapshot_isolation = ON', needsMariaDb: true),
+			'snapshot isolation without autocommit' => new SetUp(
+				settings: ['SET innodb_snapshot_isolation = ON, autocommit = 0'],
+				needsCommit: true,
+				needsMariaDb: true,
+			),
 			'German' => $set("lc_messages = 'de_DE'"),
 			'no SQL mode' => $set("sql_mode = ''"),
 			'traditional' => $set("sql_mode = 'TRADITIONAL,NO_UNSIGNED_SUBTRACTION,HIGH_NOT_PRECEDENCE'"),
