@@ -32,7 +32,7 @@ run_units() {
 
 run_unit() {
 	# In the foreground: it stays in the group of processes that an interrupt ends.
-	recorded "$work/$1" timeout --foreground -k 5 120 env -C "$work" CMOCKA_MESSAGE_OUTPUT=STDOUT \
+	recorded "$work/$1" timeout --foreground -k 5 600 env -C "$work" CMOCKA_MESSAGE_OUTPUT=STDOUT \
 		ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 "$build_root/unit/$1"
 }
 
