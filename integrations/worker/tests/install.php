@@ -24,13 +24,14 @@ foreach (glob("$integrations/worker/src/*.php") as $file) {
 	check(class_exists('RedisLock\Worker\\' . basename($file, '.php')), "$file is loaded");
 }
 // The application gets one copy of the shared classes, which may change with each minor version.
-[$major, $minor] = explode('.', phpversion('redislock'));
+[$major, $minor, $patch] = explode('.', phpversion('redislock'));
 $others = "<$major.$minor || >=$major." . ($minor + 1);
 same($others, $manifest('laravel')['conflict']['redislock/symfony'], 'the conflict of redislock/laravel');
 same($others, $manifest('symfony')['conflict']['redislock/laravel'], 'the conflict of redislock/symfony');
-// They call internal classes of redislock/pdo, which may change in the same way.
+// They call internal classes of redislock/pdo, which may change in the same way, and to which a patch version may add.
 foreach (['laravel', 'symfony'] as $name) {
-	same("~$major.$minor.0", $manifest($name)['require']['redislock/pdo'], "the redislock/pdo of redislock/$name");
+	$required = $manifest($name)['require']['redislock/pdo'];
+	same("~$major.$minor.$patch", $required, "the redislock/pdo of redislock/$name");
 }
 done();
 exit(Checks::$failed === 0 ? 0 : 1);
