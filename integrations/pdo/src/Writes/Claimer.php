@@ -1,0 +1,163 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use Closure;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\StaleFenceException;
+use WeakMap;
+
+/**
+ * Decides when one connection claims a lock's row, which shuts out all earlier holders. A claim normally commits in a
+ * transaction of its own. Inside the application's transaction, it only lasts as long as that transaction does.
+ *
+ * @internal
+ */
+final class Claimer
+{
+	/** @var WeakMap<Claim, true> those that this connection has committed */
+	private WeakMap $claimed;
+
+	/** @param Closure(): iterable<self> $all those of all connections in this process, including this one */
+	public function __construct(
+		private readonly FenceTable $table,
+		private readonly TransactionStatus $status,
+		private readonly TransactionClaims $transaction,
+		private readonly string $name,
+		private readonly Closure $all,
+	) {
+		$this->claimed = new WeakMap();
+	}
+
+	/** @param array<Claim> $claims */
+	public function hasToClaim(array $claims): bool
+	{
+		foreach ($claims as $claim) {
+			if (!isset($this->claimed[$claim])) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/** @param array<Claim> $claims */
+	public function before(Statement $statement, array $claims): void
+	{
+		if ($this->hasToClaim($claims) && $this->needsClaim($statement)) {
+			$this->claim($claims);
+		}
+	}
+
+	/**
+	 * @param array<Claim> $claims
+	 * @param bool $thenBegin as for Dialect::aroundClaim()
+	 */
+	public function beforeBegin(array $claims, bool $thenBegin): void
+	{
+		try {
+			$this->claim($claims, $thenBegin);
+		} catch (StaleFenceException $stale) {
+			$this->transaction->refusedBeforeBegin($stale);
+		}
+	}
+
+	/**
+	 * Implements FencedConnection::fenceTransaction().
+	 *
+	 * @param array<Claim> $claims
+	 */
+	public function wholeTransaction(array $claims, bool $commitsHere): void
+	{
+		// On SQLite, lock the row now, because it only waits for another writer in a transaction that has not read yet.
+		$canWait = $commitsHere && $this->table->raw->driver !== 'sqlite';
+		$later = array_filter($claims, fn (Claim $claim): bool => $canWait && isset($this->claimed[$claim]));
+		$this->claimInTransaction(array_diff_key($claims, $later));
+		$this->transaction->wrote($later);
+	}
+
+	/** Makes the next statement claim again, because the table's name may now refer to another table. */
+	public function schemaChanged(): void
+	{
+		$this->table->schemaChanged($this->claimed);
+		$this->claimed = new WeakMap();
+		$this->transaction->rowsMayBeFree();
+	}
+
+	private function needsClaim(Statement $statement): bool
+	{
+		if (!$statement->isScript() && ($statement->kind === StatementKind::Commit || $statement->changesSchema())) {
+			return false;
+		}
+		// Do not claim before a savepoint. DBAL counts it before sending it, so after a rejection DBAL could never roll
+		// its transaction back.
+		if ($statement->setsSavepoint() && $this->status->isOpen()) {
+			return false;
+		}
+		// In a caller's transaction, the claim waits for a statement that takes a snapshot. Otherwise it would take the
+		// snapshot itself, before the job's LOCK TABLE has waited.
+		$canWait = $statement->precedesSnapshot() && !$statement->hindersCheck() && !$statement->changesRole();
+		return !$canWait || !$this->status->isOpen();
+	}
+
+	/** @param array<Claim> $claims */
+	private function claim(array $claims, bool $thenBegin = false): void
+	{
+		$claims = array_filter($claims, fn (Claim $one): bool => !isset($this->claimed[$one]) && !$this->adopt($one));
+		if ($claims === []) {
+			return;
+		}
+		$inTransaction = $this->status->isOpen();
+		$claims = array_filter($claims, fn (Claim $claim): bool => !$this->transaction->hasLocked($claim));
+		array_map($this->refuseDeadlockWithSelf(...), $claims);
+		if ($inTransaction) {
+			$this->claimInTransaction($claims);
+			$this->transaction->claimed($claims);
+			return;
+		}
+		Signals::defer(fn () => $this->table->claim($claims, $thenBegin));
+		foreach ($claims as $claim) {
+			$this->claimed[$claim] = true;
+		}
+	}
+
+	/** @param array<Claim> $claims */
+	private function claimInTransaction(array $claims): void
+	{
+		$refusal = $this->transaction->refusalOf($claims);
+		if ($refusal !== null) {
+			throw $refusal;
+		}
+		$this->transaction->floorDeferred($this->table->claimDeferringFloor($claims));
+		$this->transaction->takenOver($claims);
+	}
+
+	/**
+	 * Adopts a claim if another connection of the job has a shared lock on its row. Claiming it again would wait
+	 * forever.
+	 */
+	private function adopt(Claim $claim): bool
+	{
+		foreach (($this->all)() as $other) {
+			$sharesRow = isset($other->claimed[$claim]) && $other->transaction->shares($claim);
+			if ($sharesRow && $other->status->isOpen() && $other->table->raw->reachesSameTable($this->table->raw)) {
+				return $this->claimed[$claim] = true;
+			}
+		}
+		return false;
+	}
+
+	private function refuseDeadlockWithSelf(Claim $claim): void
+	{
+		foreach (($this->all)() as $other) {
+			$hasRow = $other->transaction->hasLocked($claim) && $other->status->isOpen();
+			if ($hasRow && $other->table->raw->reachesSameTable($this->table->raw)) {
+				throw new CannotFenceException(
+					"The connection \"$this->name\" would wait forever for a row of the fence table that is locked by "
+						. "the caller's transaction on \"$other->name\". Run the job outside of that transaction, "
+						. 'or use the same connection for both',
+				);
+			}
+		}
+	}
+}
