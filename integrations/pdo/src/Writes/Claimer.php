@@ -139,12 +139,25 @@ final class Claimer
 	private function adopt(Claim $claim): bool
 	{
 		foreach (($this->all)() as $other) {
-			$sharesRow = isset($other->claimed[$claim]) && $other->transaction->shares($claim);
-			if ($sharesRow && $other->status->isOpen() && $other->table->raw->reachesSameTable($this->table->raw)) {
+			if ($other->transaction->shares($claim) && $other->status->isOpen() && $this->seesClaimOf($other, $claim)) {
 				return $this->claimed[$claim] = true;
 			}
 		}
 		return false;
+	}
+
+	private function seesClaimOf(self $other, Claim $claim): bool
+	{
+		if (isset($other->claimed[$claim])) {
+			return $other->table->raw->reachesSameTable($this->table->raw);
+		}
+		// The other connection has left the schema in which it locked the row, so look for the token instead. In a
+		// transaction, that read would take the snapshot too early.
+		if ($this->status->isOpen()) {
+			return false;
+		}
+		$this->refuseDeadlockWithSelf($claim);
+		return $this->table->contains($claim);
 	}
 
 	private function refuseDeadlockWithSelf(Claim $claim): void
