@@ -52,6 +52,9 @@ final class Checker
 			// statement.
 			$this->table->peek($claims);
 		}
+		if ($statement->needsCheckFirst()) {
+			$this->transaction->wrote($claims);
+		}
 		if (!$this->mustCheck()) {
 			return;
 		}
