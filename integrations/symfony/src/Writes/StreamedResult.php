@@ -71,6 +71,12 @@ final class StreamedResult extends AbstractResultMiddleware
 		return array_column($this->fetchAllNumeric(), 0);
 	}
 
+	public function free(): void
+	{
+		$this->spooled = null;
+		parent::free();
+	}
+
 	public function rowCount(): int
 	{
 		return $this->rowCount;
