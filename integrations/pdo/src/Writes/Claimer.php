@@ -89,9 +89,9 @@ final class Claimer
 		if (!$statement->isScript() && ($statement->kind === StatementKind::Commit || $statement->changesSchema())) {
 			return false;
 		}
-		// Do not claim before a savepoint. DBAL counts it before sending it, so after a rejection DBAL could never roll
-		// its transaction back.
-		if ($statement->setsSavepoint() && $this->status->isOpen()) {
+		// Do not claim before a savepoint or its release. DBAL counts both even if they fail, so after a rejection it
+		// would roll back the wrong level.
+		if ($statement->setsOrReleasesSavepoint() && $this->status->isOpen()) {
 			return false;
 		}
 		// In a caller's transaction, the claim waits for a statement that takes a snapshot. Otherwise it would take the
