@@ -27,7 +27,8 @@ function run_scenario(string $queue, string $form, string $scenario): array
 /** @return array<string, array<string, int|float>> by figure and form: the median, but of retried jobs the sum */
 function measure(string $queue, string $scenario, int $rounds): array
 {
-	$values = $figures = [];
+	$values = [];
+	$figures = [];
 	for ($round = 0; $round < $rounds; $round++) {
 		foreach (array_keys($round % 2 === 0 ? FORMS : array_reverse(FORMS)) as $form) {
 			foreach (run_scenario($queue, $form, $scenario) as $figure => $value) {

@@ -136,7 +136,8 @@ function measure_fibers(int $rounds): void
 	RedisLock::setScheduler(new RevoltScheduler());
 	$rows = [['hand-overs a second', 'redislock', '`SET NX` every 10 ms']];
 	foreach ([100, 1000] as $fibers) {
-		$ours = $theirs = [];
+		$ours = [];
+		$theirs = [];
 		for ($round = 0; $round < $rounds; $round++) {
 			$ours[] = fiber_hand_overs($fibers, $queueing);
 			$theirs[] = fiber_hand_overs($fibers, $polling);

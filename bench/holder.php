@@ -20,7 +20,9 @@ function resident_megabytes(): float
 function hold(string $dsn, int $count): void
 {
 	$client = new \RedisLock\Client($dsn, 'bench:' . getmypid() . ':');
-	[$locks, $memory, $start] = [[], resident_megabytes(), cpu_seconds()];
+	$locks = [];
+	$memory = resident_megabytes();
+	$start = cpu_seconds();
 	for ($i = 0; $i < $count; $i++) {
 		$locks[] = $lock = $client->lock("job-$i", 10.0, autoRelease: false, renewFor: 3600.0);
 		$lock->acquire(10.0) ?? throw new \LogicException('the lock was not free');

@@ -18,7 +18,9 @@ function measure_permit_builds(array $builds, int $rounds): void
 			tell($turns);
 		}
 		PHP;
-	$workers = $rates = $wakeUps = [];
+	$workers = [];
+	$rates = [];
+	$wakeUps = [];
 	foreach ($builds as $build) {
 		$start = static fn (): Worker => with_php_of($build, static fn (): Worker => new Worker($code, $server->dsn()));
 		$workers[$build] = array_map($start, range(1, 30));
@@ -42,7 +44,10 @@ function measure_permit_builds(array $builds, int $rounds): void
 
 function measure_queue_growth(): void
 {
-	$servers = $locks = $tickets = $times = [];
+	$servers = [];
+	$locks = [];
+	$tickets = [];
+	$times = [];
 	foreach ([500, 5000] as $length) {
 		$servers[] = $server = RedisServer::start();
 		$locks[$length] = $lock = new ScriptedLock($server->connect());

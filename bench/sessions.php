@@ -43,9 +43,12 @@ function session_burst(Fpm $fpm, array $query, ?RedisServer $monitored = null): 
 	$monitor = $monitored?->connect();
 	$monitor?->must('MONITOR');
 
-	$open = $began = $seconds = [];
+	$open = [];
+	$began = [];
+	$seconds = [];
 	for ($i = 0; $i < SESSION_BURST; $i++) {
-		[$began[], $open[]] = [hrtime(true), $fpm->send($query, $cookie)];
+		$began[] = hrtime(true);
+		$open[] = $fpm->send($query, $cookie);
 	}
 	$saved = 0;
 	while ($ready = $open) {

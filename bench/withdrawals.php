@@ -54,11 +54,14 @@ function measure(string $framework, int $rounds, int $withdrawals): array
 		$rows['time'][] = sprintf('%.1f s', median(array_column($results[$form], 'seconds')));
 		$rows['attempts'][] = number_format(median(array_column($results[$form], 'attempts')));
 		$rows['lost updates'][] = number_format(array_sum(array_column($results[$form], 'lost')));
-		$cents = $repeated = $statements = '';
+		$cents = '';
+		$repeated = '';
+		$statements = '';
 		if ($framework === 'laravel') {
 			storm($bank = new Bank($framework, 'pgsql', isStock: $form === 'stock'), $form, $withdrawals);
 			$books = books($bank, $form);
-			[$cents, $repeated] = [number_format($books['cents']), number_format($books['repeated'])];
+			$cents = number_format($books['cents']);
+			$repeated = number_format($books['repeated']);
 		}
 		if ($form === 'once') {
 			$statements = extra_statements(new Bank($framework, 'pgsql'));
@@ -71,7 +74,8 @@ function measure(string $framework, int $rounds, int $withdrawals): array
 	return $rows;
 }
 
-[$rounds, $withdrawals] = [(int) $_SERVER['argv'][1], (int) $_SERVER['argv'][2]];
+$rounds = (int) $_SERVER['argv'][1];
+$withdrawals = (int) $_SERVER['argv'][2];
 $machine = machine($rounds);
 $laravel = measure('laravel', $rounds, $withdrawals);
 $table = table(array_merge_recursive($laravel, measure('symfony', $rounds, $withdrawals)));

@@ -99,7 +99,8 @@ function time_peer(DistantDatabase $database, string $form, int $accounts, int $
 	return $seconds;
 }
 
-[$rounds, $withdrawals] = [(int) $_SERVER['argv'][1], (int) $_SERVER['argv'][2]];
+$rounds = (int) $_SERVER['argv'][1];
+$withdrawals = (int) $_SERVER['argv'][2];
 $machine = machine($rounds);
 $database = new DistantDatabase();
 $distance = sprintf('A round trip to PostgreSQL took %.1f ms.', $database->millisecondsPerRoundTrip());

@@ -30,7 +30,8 @@ final class ApplicationTimeouts
 		if (!is_array($values)) {
 			return new self([], self::NAMES);
 		}
-		$applied = $refused = [];
+		$applied = [];
+		$refused = [];
 		foreach (self::NAMES as $name) {
 			$value = $values[$name] ?? null;
 			if (is_numeric($value) && @ini_set("redislock.$name", sprintf('%.6F', $value)) !== false) {

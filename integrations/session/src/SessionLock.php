@@ -146,7 +146,8 @@ final class SessionLock
 	{
 		// With the extension, dropping the object releases the lock. That does not wait for the reply, and never
 		// throws.
-		[$lock, $this->lock] = [$this->lock, null];
+		$lock = $this->lock;
+		$this->lock = null;
 		self::releaseOnPolyfill($lock);
 	}
 

@@ -33,7 +33,9 @@ final class WorkerProcess
 	 */
 	public static function current(): ?self
 	{
-		$job = $daemon = $single = null;
+		$job = null;
+		$daemon = null;
+		$single = null;
 		foreach (debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS) as $frame) {
 			$object = $frame['object'] ?? null;
 			$method = $frame['function'];

@@ -154,7 +154,9 @@ final class QueuedModels
 	{
 		// Single models first: if one of them is missing, the job does not run.
 		foreach (Arr::sort($this->payload->identifiers, static fn ($one): bool => is_array($one->id)) as $identifier) {
-			[$class, $groups, $isCertain] = [Payload::classOf($identifier), [], true];
+			$class = Payload::classOf($identifier);
+			$groups = [];
+			$isCertain = true;
 			foreach (Arr::wrap($identifier->id) as $id) {
 				$mentions = $this->payload->mentions[$class][(string) $id];
 				$all = $this->objectsOf($identifier, (string) $id);

@@ -82,7 +82,9 @@ final class SafePoint
 	/** @param Frame $frame */
 	private static function bearsException(array $frame, ?object $callee): bool
 	{
-		[$object, $method, $argument] = [$frame['object'] ?? null, $frame['function'], $frame['args'][0] ?? null];
+		$object = $frame['object'] ?? null;
+		$method = $frame['function'];
+		$argument = $frame['args'][0] ?? null;
 		if ($object instanceof DeduplicateMiddleware && self::isDeduplicated($argument)) {
 			return false;
 		}

@@ -103,7 +103,8 @@ final class HandlerMiddleware implements MiddlewareInterface
 	/** @param Closure(Envelope): Envelope $next */
 	private static function handleAtOnce(Envelope $envelope, Closure $next): Envelope
 	{
-		$results = $problems = [];
+		$results = [];
+		$problems = [];
 		$failure = null;
 		$acknowledge = static function (Envelope $handled, ?Throwable $problem) use (&$results, &$problems): void {
 			if ($problem instanceof HandlerFailedException) {

@@ -83,7 +83,8 @@ final class OnceCall
 		}
 		try {
 			// Any dialect tells a write from a read, and another connection may have any driver.
-			[$native, $statement] = [$session->getNativeConnection(), new Statement($sql, 'pgsql')];
+			$native = $session->getNativeConnection();
+			$statement = new Statement($sql, 'pgsql');
 		} catch (CannotFenceException | LogicException) {
 			// The text is too large, or a driver of DBAL 3 hides its connection.
 			return;

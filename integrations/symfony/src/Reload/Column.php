@@ -219,7 +219,8 @@ final class Column
 		if (!is_resource($stream) || !stream_get_meta_data($stream)['seekable']) {
 			return true;
 		}
-		[$position, $wasAtEnd] = [(int) ftell($stream), feof($stream)];
+		$position = (int) ftell($stream);
+		$wasAtEnd = feof($stream);
 		$content = self::text($stream);
 		fseek($stream, $position);
 		if ($wasAtEnd) {

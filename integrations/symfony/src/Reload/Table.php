@@ -100,7 +100,9 @@ final class Table
 		));
 		$rows = [];
 		foreach (array_chunk($ids, self::IDS_PER_QUERY) as $chunk) {
-			$terms = $values = $types = [];
+			$terms = [];
+			$values = [];
+			$types = [];
 			$isComposite = count($this->key->columns) > 1;
 			foreach ($chunk as $id) {
 				$parts = [];
@@ -108,7 +110,8 @@ final class Table
 					$value = $id[$field];
 					// Binding hundreds of integers would take longer than the query.
 					if (!is_int($value) || !$column->isInteger) {
-						[$values[], $types[]] = [$column->withoutEnums($value), $column->type];
+						$values[] = $column->withoutEnums($value);
+						$types[] = $column->type;
 						$value = $column->type->convertToDatabaseValueSQL('?', $platform);
 					}
 					$parts[] = $isComposite ? "$column->sql = $value" : $value;

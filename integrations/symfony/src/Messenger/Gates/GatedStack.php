@@ -51,7 +51,9 @@ final class GatedStack implements StackInterface, MiddlewareInterface
 		}
 		$this->isUnsent = $this->isUnsent || $this->isOpen
 			|| ($this->mayLackGate && $next instanceof SendMessageMiddleware);
-		[$this->behindGate, $this->atGate, $this->isOpen] = [null, null, false];
+		$this->behindGate = null;
+		$this->atGate = null;
+		$this->isOpen = false;
 		return $next;
 	}
 

@@ -57,7 +57,8 @@ final class Dispatches
 		$outer = $this->current();
 		// A worker may run inside a handler. Its messages do not belong to that handler's work.
 		$dispatch = new Dispatch($envelope->last(ConsumedByWorkerStamp::class) === null ? $outer : null, $earlyReads);
-		$handled = $problem = null;
+		$handled = null;
+		$problem = null;
 		try {
 			$this->innermost[$fiber] = $dispatch;
 			return $handled = $dispatch->run(static fn (): Envelope => $work($dispatch));
@@ -114,7 +115,9 @@ final class Dispatches
 		$isBorrowed = $dispatch->isBorrowed;
 		$isTakenOver = $next?->name === $early->required->name;
 		$dispatch->scope?->close();
-		$dispatch->early = $dispatch->held = $dispatch->scope = null;
+		$dispatch->early = null;
+		$dispatch->held = null;
+		$dispatch->scope = null;
 		$dispatch->isBorrowed = false;
 		// A later claim, our own or a worker's, would get the middleware's commit refused.
 		$dispatch->claim = $isTakenOver && $next->fencesWrites() ? $claim : null;

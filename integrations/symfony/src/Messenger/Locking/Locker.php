@@ -74,7 +74,8 @@ final class Locker
 
 	public function run(Dispatch $dispatch, Requirement $required, Envelope $envelope, StackInterface $stack): Envelope
 	{
-		[$early, $dispatch->early] = [$dispatch->early, null];
+		$early = $dispatch->early;
+		$dispatch->early = null;
 		// It has the lock already if it was locked early, or if a middleware repeats the rest of the bus.
 		$held = $dispatch->held;
 		try {
@@ -135,7 +136,8 @@ final class Locker
 		if ($held === null) {
 			return null;
 		}
-		[$dispatch->held, $dispatch->isBorrowed] = [$held, $lender !== null];
+		$dispatch->held = $held;
+		$dispatch->isBorrowed = $lender !== null;
 		$this->checkpoints->add($held->lock);
 		if ($required->fencesWrites() && $this->writes !== null) {
 			$dispatch->claim ??= $lender->claim ?? $this->writes->claim($required->name, (int) $held->mutex->fence());
