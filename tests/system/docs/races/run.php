@@ -30,18 +30,16 @@ const READ = '$cents = $db->query("SELECT cents FROM account")->fetchColumn() - 
 const WRITE = '$db->exec("UPDATE account SET cents = $cents");';
 
 /** @param array<string, string> $edits */
-function readme(array $edits = []): Example
+function fence_on_row(array $edits = []): Example
 {
-	$expected = fn (int $runs) => [1000 - 250 * $runs];
-	return new Example('README.md', ['account:7'], CENTS, $expected, $edits, needsRowIn: 'account');
+	$expected = fn (int $runs) => [10000 - 2500 * $runs];
+	return new Example('docs/fencing.md', ['account:alice'], CENTS, $expected, $edits, needsRowIn: 'account');
 }
 
 /** @return iterable<Example> */
 function examples(): iterable
 {
-	yield readme();
-	$expected = fn (int $runs) => [10000 - 2500 * $runs];
-	yield new Example('docs/fencing.md', ['account:alice'], CENTS, $expected, needsRowIn: 'account');
+	yield fence_on_row();
 	yield new Example('docs/once.md', ['account:7'], CENTS, fn () => [750], needsRowIn: 'account');
 
 	$withdraws = ['query' => CENTS, 'expected' => fn (int $runs) => [1000 - 100 * $runs], 'append' => ACCOUNT];
@@ -112,14 +110,15 @@ foreach (examples() as $example) {
 }
 
 // The harness must find faults that a run alone does not show.
-$withoutClaim = new Race(readme([
-	'$db->prepare(\'UPDATE account SET fence' => '//',
-	'WHERE id = 7 AND fence = ?' => ', fence = ? WHERE id = 7 AND fence <= ?',
+$withoutClaim = new Race(fence_on_row([
+	'$db->prepare("UPDATE account SET fence' => '//',
+	"WHERE id = 'alice' AND fence = ?" => ", fence = ? WHERE id = 'alice' AND fence <= ?",
 	'[$cents, $fence]' => '[$cents, $fence, $fence]',
 ]), $dsn);
 throws(DomainException::class, $withoutClaim->run(...), 'no fence is stored before the read', 'wrong data');
 if ($argv[1] === 'sqlite') {
-	$cursor = new Race(readme(['$db->query(' => '($open = $db->query(', '->fetchColumn' => ')->fetchColumn']), $dsn);
+	$edits = ['$db->query(' => '($open = $db->query(', '->fetchColumn' => ')->fetchColumn'];
+	$cursor = new Race(fence_on_row($edits), $dsn);
 	throws(DomainException::class, $cursor->run(...), 'a cursor stays open', 'database is locked');
 }
 done();
