@@ -3,12 +3,16 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Writes;
 
+use Closure;
+use PDOException;
+use RedisLock\Pdo\Dialect\Sql;
 use RedisLock\Pdo\StaleFenceException;
 use Throwable;
 
 /**
  * Decides when the open transaction of one connection checks that its claims are still the newest. The check normally
- * travels with the COMMIT. It comes earlier if a statement may commit by itself, or would make the check impossible.
+ * travels with the COMMIT, even if that is part of a script. It comes earlier if a statement may commit by itself, or
+ * would make the check impossible.
  *
  * @internal
  */
@@ -69,6 +73,34 @@ final class Checker
 		}
 	}
 
+	/**
+	 * Runs a script, with the check inside it if it commits by itself. The server skips the rest of a script after an
+	 * error, and so also that COMMIT.
+	 *
+	 * @param array<Claim> $claims
+	 * @param Closure(?string=): mixed $run as for FencedConnection::statement()
+	 */
+	public function inScript(Statement $script, array $claims, Closure $run): mixed
+	{
+		$checked = $this->table->addCheck($script, $claims);
+		if ($checked === null) {
+			return $run();
+		}
+		return Signals::defer(function () use ($checked, $claims, $run): mixed {
+			try {
+				$result = $run($checked);
+			} catch (Throwable $problem) {
+				// DBAL wraps the error of PDO.
+				$this->endRejectedScript($problem instanceof PDOException ? $problem : $problem->getPrevious(), $claims);
+				throw $problem;
+			}
+			if ($result === false) {
+				$this->endRejectedScript(Sql::error($this->raw->pdo()->errorInfo()), $claims);
+			}
+			return $result;
+		});
+	}
+
 	/** Implements FencedConnection::checkEarly(). */
 	public function early(): void
 	{
@@ -94,17 +126,41 @@ final class Checker
 			$this->checkFloor();
 			$this->table->checkBeforeCommit($this->transaction->toCheck());
 		} catch (Throwable $problem) {
-			$this->raw->rollBack();
-			$this->status->commitRefused();
-			$claims = $this->transaction->toCheck();
-			$problem = $this->table->refusalOr($problem, $claims, stored: $claims);
-			if ($problem instanceof StaleFenceException) {
-				$this->transaction->refused($problem, $claims);
-			}
-			// Without autocommit, MySQL has already begun the next transaction, which must not inherit the claims.
-			$this->transaction->ended();
-			throw $problem;
+			throw $this->rollBackAfter($problem, $this->transaction->toCheck());
 		}
+	}
+
+	/**
+	 * Rolls back if the error may come from our check, and throws if it is a rejection. After any other error, the
+	 * script's transaction stays open, as it would without us.
+	 *
+	 * @param array<Claim> $claims
+	 */
+	private function endRejectedScript(?Throwable $error, array $claims): void
+	{
+		if ($error !== null && $this->table->mayBeRefusal($error)) {
+			$problem = $this->rollBackAfter($error, $claims);
+			if ($problem !== $error) {
+				throw $problem;
+			}
+		}
+	}
+
+	/**
+	 * @param array<Claim> $claims those whose check has failed
+	 * @return Throwable the rejection that lies behind the problem, or else the problem itself
+	 */
+	private function rollBackAfter(Throwable $problem, array $claims): Throwable
+	{
+		$this->raw->rollBack();
+		$this->status->commitRefused();
+		$problem = $this->table->refusalOr($problem, $claims, stored: $claims);
+		if ($problem instanceof StaleFenceException) {
+			$this->transaction->refused($problem, $claims);
+		}
+		// Without autocommit, MySQL has already begun the next transaction, which must not inherit the claims.
+		$this->transaction->ended();
+		return $problem;
 	}
 
 	private function checkFloor(): void
