@@ -78,6 +78,18 @@ final class StreamingTest extends DatabaseTestCase
 		$this->assertSame(3, $this->database->committed());
 	}
 
+	#[TestWith([], 'pgsql')]
+	#[TestWith([], 'mysql')]
+	public function testAClosedCursorHasNoMoreRows(): void
+	{
+		$this->assertFalse($this->runFenced(static function (): mixed {
+			$rows = DB::getPdo()->query('SELECT id FROM counters');
+			DB::table('counters')->increment('n');
+			$rows->closeCursor();
+			return $rows->fetch();
+		}));
+	}
+
 	public function testPreparingAStatementLeavesAResultAlone(): void
 	{
 		$this->assertSame([1, 2, 3], $this->runFenced(static function (): array {

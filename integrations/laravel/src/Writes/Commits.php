@@ -1,0 +1,61 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Writes;
+
+use Illuminate\Database\Connection;
+use RedisLock\Pdo\NotInTransactionException;
+use Throwable;
+use WeakReference;
+
+/**
+ * Keeps Laravel's view of a connection's commits true. A fenced commit rolls back if it fails, and if the application
+ * then repeats DB::commit(), Laravel reports a success without asking PDO.
+ *
+ * @internal
+ */
+final class Commits
+{
+	/** The commits that Laravel has not reported yet. It first runs their callbacks, which may use transactions too. */
+	private int $unreported = 0;
+
+	/** The message of the last commit, if it has failed. */
+	private ?string $error = null;
+
+	/** @param WeakReference<Connection> $db */
+	public function __construct(private readonly WeakReference $db)
+	{
+	}
+
+	public function sent(): void
+	{
+		$this->error = null;
+		// Laravel does not report a transaction that the application has begun on the PDO object.
+		if ($this->db->get()?->transactionLevel() === 1) {
+			$this->unreported++;
+		}
+	}
+
+	public function rolledBack(Throwable $problem): void
+	{
+		$this->error = $problem->getMessage();
+		// Tell Laravel, which would keep the afterCommit callbacks for the next transaction.
+		$this->db->get()?->rollBack(0);
+	}
+
+	/** Call this for each TransactionCommitted event. */
+	public function reported(): void
+	{
+		if ($this->db->get()?->transactionLevel() !== 0) {
+			return;
+		}
+		if ($this->unreported > 0) {
+			$this->unreported--;
+		} elseif ($this->error !== null) {
+			throw new NotInTransactionException(
+				'A fenced transaction is rolled back if its commit fails, so repeat the whole transaction instead of '
+					. "the commit. It failed with: $this->error",
+			);
+		}
+	}
+}
