@@ -89,7 +89,12 @@ final class Parking
 	/** Call it when the job is back on its queue, with a delay of that many seconds. */
 	public function parked(int $delay): void
 	{
-		$this->jobs->add();
+		if (AfterJob::isExpected($this->contention->job)) {
+			// Let nobody wake the job yet, because the next worker would meet what this one still holds for it.
+			AfterJob::add($this->contention->job, $this->jobs->add(...));
+		} else {
+			$this->jobs->add();
+		}
 		$wasParkedBefore = $this->contention->refunds > 0;
 		if ($wasParkedBefore && $this->mayBePostponed()) {
 			$waited = Carbon::now()->getTimestamp() - $this->contention->since;
