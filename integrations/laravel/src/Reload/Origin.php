@@ -42,7 +42,11 @@ final class Origin
 	/** The job has switched elsewhere under this name, even if it has come back since. */
 	private bool $wasLeft = false;
 
+	/** The connection's key in the configuration, which has no suffix such as "::direct". */
 	private readonly string $name;
+
+	/** Whether it bypasses its pooler, as Laravel 13 allows. */
+	private readonly bool $isDirect;
 
 	/** @var array<string, mixed> */
 	private readonly array $settings;
@@ -63,7 +67,8 @@ final class Origin
 			$watched[$db] = true;
 			$db->beforeExecuting(self::beforeStatement(...));
 		}
-		$this->name = (string) $db->getName();
+		$this->name = (string) $db->getConfig('name');
+		$this->isDirect = str_ends_with((string) $db->getName(), '::direct');
 		$this->settings = $this->currentSettings();
 		$this->state = self::stateOf($db);
 		$this->isPrivate = $db->transactionLevel() > 0
@@ -117,7 +122,7 @@ final class Origin
 	/** @return Connection|null a second connection; null unless it certainly shows the rows that the first one showed */
 	public function connect(): ?Connection
 	{
-		$current = DatabaseConnections::open()[$this->name] ?? null;
+		$current = DatabaseConnections::open()[$this->isDirect ? "$this->name::direct" : $this->name] ?? null;
 		// Only reconnect if the connection was purged. A switch within one connection may have happened unnoticed
 		// before the models were restored.
 		if ($this->isPrivate || ($current !== null && self::address($current->getConfig()) === $this->state[0])) {
@@ -126,6 +131,9 @@ final class Origin
 		$settings = (new ConfigurationUrlParser())->parseConfiguration($this->settings);
 		// This can fail, because the factory does not know the drivers of DB::extend().
 		$db = rescue(fn () => app('db.factory')->make($settings, $this->name), report: false);
+		if ($this->isDirect && $db !== null && method_exists($db, 'getRawDirectPdo')) {
+			$db->setPdo($db->getRawDirectPdo() ?? $db->getRawPdo())->setReadWriteType('direct');
+		}
 		return $db !== null && self::stateOf($db) === $this->state ? $db : null;
 	}
 
