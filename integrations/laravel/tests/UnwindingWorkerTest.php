@@ -12,6 +12,7 @@ use Illuminate\Queue\Events\JobProcessed;
 use Illuminate\Queue\InteractsWithQueue;
 use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
 use Illuminate\Support\Facades\Queue;
 use PHPUnit\Framework\Attributes\DataProvider;
@@ -80,6 +81,19 @@ final class UnwindingWorkerTest extends ContendedQueueTestCase
 		$this->runJobs(2);
 		$this->assertSame([1, 1], [$this->refusals(), $this->runs]);
 		$this->assertNothingLeft();
+	}
+
+	#[DataProvider('queues')]
+	public function testAWorkerInsideItsMiddlewareDoesNotCancelItsRelease(string $queue): void
+	{
+		$this->useQueue($queue);
+		$this->dispatchJob([self::afterwards($this->runJobs(...)), self::lock('requeueFor()')]);
+		dispatch(self::job('inner', lock: 'b'));
+		$this->runJobs();
+		$this->assertSame(['inner'], $this->jobsThatSaid());
+		$this->assertSame(0, $this->redis(2)->zCard("app:queues:$this->id:reserved"));
+		$this->assertSame(0, DB::table('jobs')->whereNotNull('reserved_at')->count());
+		$this->assertItRunsAfterItsDelay();
 	}
 
 	#[Group('since-13')]
