@@ -131,7 +131,7 @@ final class Origin
 		$settings = (new ConfigurationUrlParser())->parseConfiguration($this->settings);
 		// This can fail, because the factory does not know the drivers of DB::extend().
 		$db = rescue(fn () => app('db.factory')->make($settings, $this->name), report: false);
-		if ($this->isDirect && $db !== null && method_exists($db, 'getRawDirectPdo')) {
+		if ($this->isDirect && $db instanceof Connection && method_exists($db, 'getRawDirectPdo')) {
 			$db->setPdo($db->getRawDirectPdo() ?? $db->getRawPdo())->setReadWriteType('direct');
 		}
 		return $db !== null && self::stateOf($db) === $this->state ? $db : null;
