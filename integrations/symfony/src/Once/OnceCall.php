@@ -15,6 +15,7 @@ use RedisLock\Pdo\Writes\Statement;
 use RedisLock\Pdo\Writes\StatementKind;
 use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Worker\Printable;
+use WeakReference;
 
 /**
  * One call of once(): its scope, what its callback has done, and what its transaction does not cover.
@@ -75,15 +76,19 @@ final class OnceCall
 		return array_filter(self::$running, $applies);
 	}
 
-	/** For each statement of each connection. */
-	public static function beforeStatement(string $sql, Driver\Connection $session): void
+	/**
+	 * For each statement of each connection.
+	 *
+	 * @param WeakReference<Driver\Connection> $session weak, because the trace of a refusal keeps its arguments alive
+	 */
+	public static function beforeStatement(string $sql, WeakReference $session): void
 	{
 		if (self::$running === []) {
 			return;
 		}
 		try {
 			// Any dialect tells a write from a read, and another connection may have any driver.
-			$native = $session->getNativeConnection();
+			$native = $session->get()?->getNativeConnection();
 			$statement = new Statement($sql, 'pgsql');
 		} catch (CannotFenceException | LogicException) {
 			// The text is too large, or a driver of DBAL 3 hides its connection.
@@ -100,7 +105,7 @@ final class OnceCall
 		}
 		foreach ($statement->kind === StatementKind::Write ? self::current() : [] as $call) {
 			if ($covering === []) {
-				$call->warnOfWrite($statement, $native);
+				$call->warnOfWrite($statement, $call->databases->nameOf($native));
 			}
 			$call->sending = null;
 		}
@@ -140,12 +145,11 @@ final class OnceCall
 		}
 	}
 
-	private function warnOfWrite(Statement $statement, mixed $native): void
+	private function warnOfWrite(Statement $statement, string $name): void
 	{
 		if ($this->sending !== null) {
 			$this->beforeSend($this->sending, isToDatabase: false);
 		} elseif ($this->mustNotRepeat($statement)) {
-			$name = $this->databases->nameOf($native);
 			$this->refuse("The once() callback writes on the connection \"$name\", so a retry could repeat that write. "
 				. 'Give it its own once() on that connection. If it is safe to repeat, list its table in '
 				. 'unfenced_tables or wrap it in Unfenced::run()');

@@ -58,6 +58,8 @@ final class DbalPrimary
 		if (!$isOnReplica || $connection->getNativeConnection() !== $session->getNativeConnection()) {
 			return null;
 		}
+		// Keep the session out of an exception's trace, where it would outlive its close().
+		unset($session);
 		$connection->ensureConnectedToPrimary();
 		return self::sessionOf($connection, $name);
 	}

@@ -7,6 +7,7 @@ use Doctrine\DBAL\Driver\Middleware\AbstractResultMiddleware;
 use Doctrine\DBAL\Driver\Result;
 use PDO;
 use RedisLock\Pdo\Writes\SpooledRows;
+use WeakReference;
 
 /**
  * A result that PostgreSQL streams. The connection's next statement would silently discard its unread rows.
@@ -33,8 +34,9 @@ final class StreamedResult extends AbstractResultMiddleware
 	public function spool(): self
 	{
 		$this->spooled = new SpooledRows($this->mode, $this->columnCount());
-		$fetch = $this->mode === PDO::FETCH_NUM ? parent::fetchNumeric(...) : parent::fetchAssociative(...);
-		$this->spooled->fill($fetch);
+		// Use a weak reference, because an exception's trace would keep this result and its session alive.
+		$self = WeakReference::create($this);
+		$this->spooled->fill(static fn () => $self->get()?->fetchFromServer() ?? false);
 		return $this;
 	}
 
@@ -58,12 +60,20 @@ final class StreamedResult extends AbstractResultMiddleware
 
 	public function fetchAllNumeric(): array
 	{
-		return self::all($this->fetchNumeric(...));
+		$rows = [];
+		while (($row = $this->fetchNumeric()) !== false) {
+			$rows[] = $row;
+		}
+		return $rows;
 	}
 
 	public function fetchAllAssociative(): array
 	{
-		return self::all($this->fetchAssociative(...));
+		$rows = [];
+		while (($row = $this->fetchAssociative()) !== false) {
+			$rows[] = $row;
+		}
+		return $rows;
 	}
 
 	public function fetchFirstColumn(): array
@@ -82,17 +92,9 @@ final class StreamedResult extends AbstractResultMiddleware
 		return $this->rowCount;
 	}
 
-	/**
-	 * @template T
-	 * @param callable(): (T|false) $fetch
-	 * @return list<T>
-	 */
-	private static function all(callable $fetch): array
+	/** @return array<mixed>|false */
+	private function fetchFromServer(): array|false
 	{
-		$rows = [];
-		while (($row = $fetch()) !== false) {
-			$rows[] = $row;
-		}
-		return $rows;
+		return $this->mode === PDO::FETCH_NUM ? parent::fetchNumeric() : parent::fetchAssociative();
 	}
 }

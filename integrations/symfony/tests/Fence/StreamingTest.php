@@ -4,10 +4,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence;
 
+use Doctrine\DBAL\Driver\PDO\Connection;
 use PDO;
 use PHPUnit\Framework\Attributes\Group;
 use RedisLock\Pdo\Dialect\Sql;
 use RedisLock\Pdo\Tests\Promise\SetUps;
+use RedisLock\Symfony\Writes\StreamedResult;
 
 require_once __DIR__ . '/../../../pdo/tests/Promise/load.php';
 
@@ -41,6 +43,20 @@ final class StreamingTest extends FenceTestCase
 		$result->free();
 		$shop->handle(fn ($db) => $db->executeStatement('UPDATE counters SET n = n + 1'));
 		$this->assertSame([3, 3], $shop->counters());
+	}
+
+	public function testAFreedResultHasNoMoreRows(): void
+	{
+		$shop = $this->streamingShop();
+		$result = $shop->db->executeQuery(self::READ);
+		$shop->handle(fn ($db) => $db->executeStatement('UPDATE counters SET n = 1'));
+		// Also spool a result by hand, because an older PHP never gets there.
+		$spooled = (new StreamedResult((new Connection($shop->other))->query(self::READ)))->spool();
+		foreach ([$result, $spooled] as $one) {
+			$this->assertSame(1, $one->fetchOne());
+			$one->free();
+			$this->assertSame([false, []], [$one->fetchOne(), $one->fetchAllAssociative()]);
+		}
 	}
 
 	/** Those versions of PHP keep a pointer to an unprepared statement after they have freed it. */
