@@ -26,7 +26,7 @@ final class OnceCall
 {
 	/** Only with `strict`, because a correct handler may load an entity that every flush touches. */
 	private const EARLY_CHANGE = 'An entity was changed before once(), so every retry saves that change again. '
-		. 'Load and change it in the callback, or call flush() first if the change is safe to repeat';
+		. 'Load and change it in the callback, or call flush() first if the change is safe to repeat. Changed: %s';
 
 	/** @var array<int, self> those whose statements are watched, outermost first */
 	private static array $running = [];
@@ -48,8 +48,12 @@ final class OnceCall
 
 	private mixed $pdo = null;
 
-	private bool $reportsEarlyChange = false;
-	private bool $hasEarlyChange = false;
+	/** Only set while an early change is to be reported. */
+	private ?FlushedChanges $firstFlush = null;
+
+	private ?string $earlyChange = null;
+
+	private bool $hasCallbackWritten = false;
 
 	/** The class of a message that doctrine:// is about to insert. The next write shows on which connection. */
 	private ?string $sending = null;
@@ -97,10 +101,14 @@ final class OnceCall
 		$covering = array_filter(self::$running, static fn (self $call): bool => $call->pdo === $native);
 		foreach ($statement->kind === StatementKind::Read ? [] : $covering as $call) {
 			$call->hasWritten = true;
+			if ($call->managersInUse !== null && $statement->kind === StatementKind::Write) {
+				$call->hasCallbackWritten = true;
+			}
 			// The flush before the callback is only safe if an outer once() covers it.
-			if ($call->reportsEarlyChange && count($covering) === 1 && $call->mustNotRepeat($statement)) {
-				$call->hasEarlyChange = true;
-				$call->refuse(self::EARLY_CHANGE);
+			if ($call->firstFlush !== null && count($covering) === 1 && $call->mustNotRepeat($statement)) {
+				$changes = $call->firstFlush->describe() ?: 'rows that a listener of the flush writes';
+				$call->earlyChange = sprintf(self::EARLY_CHANGE, $changes);
+				$call->refuse($call->earlyChange);
 			}
 		}
 		foreach ($statement->kind === StatementKind::Write ? self::current() : [] as $call) {
@@ -111,9 +119,17 @@ final class OnceCall
 		}
 	}
 
-	public function watch(Connection $db, bool $reportsEarlyChange = false): void
+	/** Whether this call is nested in a callback that has already written on the same connection. */
+	public function followsCallbacksWrite(): bool
 	{
-		$this->reportsEarlyChange = $reportsEarlyChange;
+		$hasWritten = fn (self $outer): bool => $outer->connection === $this->connection && $outer->hasCallbackWritten;
+		return array_filter(self::$running, $hasWritten) !== [];
+	}
+
+	/** @param FlushedChanges|null $firstFlush given if a write before the callback is to be reported */
+	public function watch(Connection $db, ?FlushedChanges $firstFlush = null): void
+	{
+		$this->firstFlush = $firstFlush;
 		$this->pdo = $db->getNativeConnection();
 		self::$running[spl_object_id($this)] = $this;
 	}
@@ -140,8 +156,8 @@ final class OnceCall
 		unset(self::$running[spl_object_id($this)]);
 		$this->pdo = null;
 		$this->log->flush();
-		if ($this->hasEarlyChange) {
-			$this->log->write('warning', self::EARLY_CHANGE);
+		if ($this->earlyChange !== null) {
+			$this->log->write('warning', $this->earlyChange);
 		}
 	}
 

@@ -1,0 +1,54 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Once;
+
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Mapping\ClassMetadata;
+use Stringable;
+use TypeError;
+
+/**
+ * A typed property can convert a value as it is loaded, such as a BIGINT to a string or a DECIMAL to a float. Doctrine
+ * takes that for a change, so a flush would write the old value over another process's update.
+ *
+ * @internal
+ */
+final class ConvertedValues
+{
+	/** Records each converted value as the loaded one, so that no later flush writes it either. */
+	public static function accept(EntityManagerInterface $manager): void
+	{
+		$unit = $manager->getUnitOfWork();
+		foreach ($unit->getIdentityMap() as $entities) {
+			foreach ($entities as $entity) {
+				$class = $manager->getClassMetadata($entity::class);
+				$original = array_intersect_key($unit->getOriginalEntityData($entity), $class->fieldMappings);
+				foreach ($original as $field => $loaded) {
+					$current = $class->getFieldValue($entity, $field);
+					if (self::isConverted($class, $field, $loaded, $current)) {
+						$unit->setOriginalEntityProperty(spl_object_id($entity), $field, $current);
+					}
+				}
+			}
+		}
+	}
+
+	/** @param ClassMetadata<object> $class */
+	private static function isConverted(ClassMetadata $class, string $field, mixed $loaded, mixed $current): bool
+	{
+		$isConvertible = is_scalar($loaded) || $loaded instanceof Stringable;
+		if (!$isConvertible || !is_scalar($current) || gettype($current) === gettype($loaded)) {
+			return false;
+		}
+		// Repeat the assignment, because a loose comparison would also hide a real change, such as from "007" to 7.
+		$blank = $class->newInstance();
+		try {
+			$class->setFieldValue($blank, $field, $loaded);
+		} catch (TypeError) {
+			// The property never had this value. A listener has put it into the original data.
+			return false;
+		}
+		return $class->getFieldValue($blank, $field) === $current;
+	}
+}
