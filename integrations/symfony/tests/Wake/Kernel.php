@@ -8,6 +8,7 @@ use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
 use Doctrine\DBAL\Connection;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
+use RedisLock\Symfony\Tests\Fence\App\Hook;
 use RedisLock\Symfony\Tests\Support\Folder;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
@@ -27,10 +28,13 @@ final class Kernel extends BaseKernel
 	public readonly Probe $probe;
 	public readonly Connection $db;
 
-	/** @param array<string, mixed> $settings of redislock.messenger */
-	public function __construct(private readonly array $settings)
+	/**
+	 * @param array<string, mixed> $settings of redislock.messenger
+	 * @param list<string> $middleware of the bus, which may list the Hook "hook"
+	 */
+	public function __construct(private readonly array $settings, private readonly array $middleware = [])
 	{
-		parent::__construct('wake' . md5(serialize($settings)), false);
+		parent::__construct('wake' . md5(serialize([$settings, $middleware])), false);
 		$this->boot();
 		$this->probe = $this->service('logger');
 		$this->db = $this->service('doctrine')->getConnection();
@@ -105,6 +109,11 @@ final class Kernel extends BaseKernel
 				'unused' => 'doctrine://default?table_name=not_created_yet',
 			]],
 		]);
+		if ($this->middleware !== []) {
+			$buses = ['bus' => ['middleware' => $this->middleware]];
+			$container->extension('framework', ['messenger' => ['buses' => $buses]]);
+			$container->services()->set('hook', Hook::class);
+		}
 		$container->parameters()->set('env(WAKE_TRANSPORT_DSN)', 'doctrine://default?queue_name=json');
 		$container->extension('doctrine', ['dbal' => ['url' => '%env(DATABASE_URL)%', 'logging' => true]]);
 		$container->extension('redislock', [

@@ -39,6 +39,9 @@ final class Dispatch
 	/** The lock and the claim came before the middleware, so nothing that it has read needs a repair. */
 	public bool $isLockedFirst = false;
 
+	/** Middleware of the application runs before the lock is acquired, and so ends after a requeue. */
+	public bool $isBehindMiddleware = false;
+
 	/** @var array<string, mixed>|null the databases that the entities were compared with before the middleware */
 	public ?array $comparedWith = null;
 

@@ -71,6 +71,18 @@ final class DoctrineQueue
 		}
 	}
 
+	/** Gives a pending message the tag of its lock, so that a release can wake it. */
+	public function allowWaking(mixed $id, string $tag): void
+	{
+		// That transaction is the application's, as in wakeOne().
+		if (!$this->connection->isTransactionActive()) {
+			$this->connection->executeStatement(
+				"UPDATE $this->table SET headers = REPLACE(headers, :pending, :tag) WHERE id = :id",
+				['id' => $id, 'pending' => ParkingSerializer::PENDING, 'tag' => $tag],
+			);
+		}
+	}
+
 	/**
 	 * @param array<string, string> $parked the parameters of IS_PARKED
 	 * @return array<mixed> ids

@@ -13,7 +13,8 @@ use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
  */
 final class ParkedStamp implements NonSendableStampInterface
 {
-	public function __construct(public readonly string $lock)
+	/** @param bool $isPending no release may wake it yet, because its worker has not finished with it */
+	public function __construct(public readonly string $lock, public readonly bool $isPending = false)
 	{
 	}
 }

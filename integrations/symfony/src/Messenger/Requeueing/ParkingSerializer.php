@@ -19,6 +19,9 @@ final class ParkingSerializer implements SerializerInterface
 	/** Replaces the tag when the message is woken. */
 	public const WOKEN = 'woken';
 
+	/** Stands in for the tag until the worker that has parked the message has finished with it. */
+	public const PENDING = 'redislock-pending';
+
 	private const HEADER = 'X-Redislock-Parked';
 
 	public function __construct(private readonly SerializerInterface $inner)
@@ -37,7 +40,7 @@ final class ParkingSerializer implements SerializerInterface
 		$parked = $envelope->last(ParkedStamp::class);
 		$encoded = $this->inner->encode($envelope->withoutAll(ParkedStamp::class)->withoutAll(WokenStamp::class));
 		if ($parked !== null) {
-			$encoded['headers'][self::HEADER] = self::tag($parked->lock);
+			$encoded['headers'][self::HEADER] = $parked->isPending ? self::PENDING : self::tag($parked->lock);
 		}
 		return $encoded;
 	}
