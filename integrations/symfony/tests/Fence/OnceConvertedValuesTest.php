@@ -111,7 +111,7 @@ final class OnceConvertedValuesTest extends FenceTestCase
 		$this->app->entities->persist(new Note('secret'));
 		$this->app->entities->remove($this->app->entities->getReference(Counter::class, 2));
 		$this->assertStringEndsWith(
-			'Changed: ' . Note::class . ' (new), ' . Savings::class . ' (code, payees), ' . Counter::class . ' (removed)',
+			sprintf('Changed: %s (new), %s (code, payees), %s (removed)', Note::class, Savings::class, Counter::class),
 			$this->failureOf(fn () => $this->step('id', static fn () => null))->getMessage(),
 		);
 	}

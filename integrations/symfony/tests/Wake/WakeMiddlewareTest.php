@@ -31,7 +31,8 @@ final class WakeMiddlewareTest extends WakeTestCase
 		$app = $this->another(middleware: $namesTheLock ? ['hook'] : ['hook', MiddlewarePass::MIDDLEWARE]);
 		$lock = $this->hold();
 		$other->send('A', 'php', $namesTheLock ? new DelayStamp(0) : new LockStamp('a'));
-		$app->service('hook')->around = static function (Envelope $envelope, Closure $next) use ($lock, $other, &$early) {
+		$hook = $app->service('hook');
+		$hook->around = static function (Envelope $envelope, Closure $next) use ($lock, $other, &$early) {
 			$requeued = $next($envelope->with(new LockStamp('a')));
 			$lock->release();
 			$other->send('holder');
