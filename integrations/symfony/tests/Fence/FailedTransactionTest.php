@@ -122,6 +122,25 @@ final class FailedTransactionTest extends FenceTestCase
 		$this->assertSame(['commit 1', 'commit 2', 'rollback 1', 'rollback 2', 'twice 1', 'twice 2'], $shop->notes());
 	}
 
+	/** The script itself plays the successor, so that the takeover comes after the check at its start. */
+	#[TestWith(['pgsql'], 'pgsql')]
+	#[TestWith(['mysql'], 'mysql')]
+	public function testAScriptThatCommitsIsRejectedAndTheNextMessageWorks(string $driver): void
+	{
+		$shop = $this->shop($driver);
+		$shop->other->exec('CREATE VIEW tokens AS SELECT * FROM redislock_fences');
+		$takeOver = 'BEGIN; UPDATE tokens SET fence = ' . FenceGuard::MAX_FENCE . ' WHERE fence > 0; COMMIT;';
+		$write = static fn (string $body): string => "BEGIN; INSERT INTO notes (body) VALUES ('$body'); COMMIT;";
+		try {
+			$stale = static fn ($db) => $db->executeStatement($takeOver . $write('stale'));
+			$this->assertRefused(static fn () => $shop->handle($stale));
+			$shop->handle(static fn ($db) => $db->executeStatement($write('next')), Shop::stamp('b'));
+		} finally {
+			$shop->other->exec('DROP VIEW tokens');
+		}
+		$this->assertSame(['next'], $shop->notes());
+	}
+
 	public function testARefusedNativeDriverIsLeftWithoutATransaction(): void
 	{
 		if (!extension_loaded('sqlite3')) {
