@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tests\Transactions;
 
-/** The four promises. Each method returns how its promise was broken, or null. */
+/** The promises. Each method returns how its promise was broken, or null. */
 final class Checks
 {
 	public function __construct(private readonly bool $isPlainPdo, private readonly string $driver)
@@ -17,8 +17,11 @@ final class Checks
 			return null;
 		}
 		[$marks, $ids] = $late->atClaim;
+		// On SQLite, such a script cannot run in a transaction, so the successor can come between its check and itself.
+		$unchecked = $this->driver === 'sqlite' ? ($late->checkedBeforehand[$late->afterClaim] ?? []) : [];
 		return match (true) {
-			$late->marks !== $marks => "it has committed after its successor's claim, and $late",
+			array_values(array_diff($late->marks, $unchecked)) !== $marks
+				=> "it has committed after its successor's claim, and $late",
 			array_diff($late->ids, $ids, $late->rivalsIds) !== [] => "it has recorded an id after the claim",
 			!$late->hasSucceeded => null,
 			$late->hasMet('/StaleFenceException/') => 'it was refused, and has still succeeded',
@@ -73,14 +76,41 @@ final class Checks
 	/** The job commits the same rows as without a lock, and fails only if that one does. */
 	public function sameRows(Outcome $fenced, Outcome $control): ?string
 	{
-		if ($this->driver === 'sqlite' && $fenced->mayHaveLockedFence && $fenced->rivalsLuck !== $control->rivalsLuck) {
-			// SQLite has one lock for all rows, so the rival has waited for the fence's row. That is another story.
+		if ($this->hasDelayedRival($fenced, $control)) {
 			return null;
 		}
 		$isExcused = $fenced->excuses + $control->excuses !== [];
-		return self::haveSameRows($fenced, $control) && ($isExcused || $fenced->hasSucceeded === $control->hasSucceeded)
+		return self::haveSameRows($fenced, $this->withoutHalves($control, $fenced))
+			&& ($isExcused || $fenced->hasSucceeded === $control->hasSucceeded)
 			? null
 			: "it $fenced, but without a lock it $control";
+	}
+
+	/** After each step, the job sees what it would see without a lock. */
+	public function sameView(Outcome $fenced, Outcome $control): ?string
+	{
+		if ($this->hasDelayedRival($fenced, $control)) {
+			return null;
+		}
+		$steps = max(count($fenced->seen), count($control->seen));
+		for ($at = 0; $at < min($steps, $fenced->seenBeforeExcuse, $control->seenBeforeExcuse); $at++) {
+			$seen = $fenced->seen[$at] ?? 'nothing';
+			$expected = $control->seen[$at] ?? 'nothing';
+			if ($seen !== $expected) {
+				return "it saw $seen, but without a lock it saw $expected";
+			}
+		}
+		return null;
+	}
+
+	/** A write is committed if the program was told so. This also holds after a commit has failed. */
+	public function noLostWrite(Outcome $outcome): ?string
+	{
+		if (array_diff_key($outcome->excuses, [Excuse::RepeatedCommit->name => 0]) !== []) {
+			return null;
+		}
+		$lost = array_diff($outcome->promised, $outcome->committedOf($outcome->promised));
+		return $lost === [] ? null : 'it was told that ' . implode(' ', $lost) . " is committed, and $outcome";
 	}
 
 	/** The next job finds the connection as a new one would, unless the program spoils it without a lock too. */
@@ -89,6 +119,22 @@ final class Checks
 		// A control that has lost count ends early, and does not show what a later lost transaction leaves.
 		$isExcused = $outcome->has(Excuse::LostCount) || ($control->has(Excuse::LostCount) && $outcome->mayLoseCount);
 		return $control->leftover === null && !$isExcused ? $outcome->leftover : null;
+	}
+
+	/** SQLite has one lock for all rows, so the rival may have waited for the fence's row. That is another story. */
+	private function hasDelayedRival(Outcome $fenced, Outcome $control): bool
+	{
+		return $this->driver === 'sqlite' && $fenced->mayHaveLockedFence && $fenced->rivalsLuck !== $control->rivalsLuck;
+	}
+
+	/** A script that fails is rolled back as a whole in the fence's transaction. PostgreSQL always does that. */
+	private function withoutHalves(Outcome $control, Outcome $fenced): Outcome
+	{
+		$lost = array_diff($fenced->halves, $fenced->committedOf($fenced->halves));
+		$inTenant = array_map(static fn (string $mark): string => "$mark@tenant", $lost);
+		$control = clone $control;
+		$control->marks = array_values(array_diff($control->marks, $lost, $inTenant));
+		return $control;
 	}
 
 	/** FenceGuard sees no statement, so it cannot stop those that follow the end of its transaction. */

@@ -23,4 +23,10 @@ enum Excuse
 
 	/** On SQLite, a transaction has read before the successor's claim, so SQLite itself has refused its write. */
 	case OldSnapshot;
+
+	/** SQLite has refused a commit, and the framework has left that transaction open without counting it. */
+	case LeftOpen;
+
+	/** The program has repeated a commit that had failed. */
+	case RepeatedCommit;
 }

@@ -17,25 +17,23 @@ final class Execution
 {
 	private const ENDED_BY_MYSQL = '/Deadlock found|gone away|Lost connection|was killed/';
 
-	private const LOST_COUNT = '/SAVEPOINT \w+ does not exist|(no|already an) active transaction/i';
+	/** What others do to a transaction. They leave its second attempt alone. */
+	private const DISTURBANCES = ['lockTimeout', 'deadlock', 'contestedOnce', 'reader'];
 
 	private readonly Transactions $transactions;
+
+	private readonly Excuses $excuses;
+
+	private readonly Observations $observations;
 
 	/** @var array<int, Call> those whose callbacks are running, by the depth of their transactions */
 	private array $running = [];
 
-	private int $marksBeforeTransaction = 0;
+	/** @var list<Throwable> the exceptions that the program still holds, as a log or a retry loop does */
+	private array $kept = [];
 
-	private bool $isInCallersTransaction = false;
-
-	/** Inside the last transaction. */
-	private bool $hasSwitchedSchema = false;
-
-	/** Inside the last transaction. */
-	private bool $hasRead = false;
-
-	/** Inside the last transaction, the program has caught the error of a write under READ ONLY. */
-	private bool $hasTriedToWrite = false;
+	/** A transaction is in its second attempt. */
+	private bool $isRetrying = false;
 
 	/**
 	 * @param bool $usesRedisLock false: the control, which takes no lock, and keeps its ids in a table of its own
@@ -49,7 +47,9 @@ final class Execution
 		private readonly bool $usesRedisLock,
 		private readonly string $attempt,
 	) {
-		$this->transactions = new Transactions();
+		$this->transactions = new Transactions($outcome);
+		$this->excuses = new Excuses($trace, $outcome, $usesRedisLock);
+		$this->observations = new Observations($frontend, $trace, $outcome);
 	}
 
 	/** @param list<Step> $program */
@@ -58,36 +58,52 @@ final class Execution
 		try {
 			$this->steps($program);
 		} catch (Throwable $problem) {
-			$this->note($problem);
+			$this->excuses->note($problem);
 			$this->outcome->hasSucceeded = false;
+			// A worker holds this exception while it releases the job.
+			$this->kept[] = $problem;
 		}
+	}
+
+	public function dropExceptions(): void
+	{
+		$this->kept = [];
 	}
 
 	/** @param list<Step> $steps */
 	private function steps(array $steps): void
 	{
 		foreach ($steps as $step) {
+			if ($this->isRetrying && in_array($step->kind, self::DISTURBANCES, true)) {
+				continue;
+			}
 			$this->database->awaitClosed();
 			$this->trace->add("# $step->kind $step->number");
-			$this->step($step, fn () => $this->steps($step->body));
+			$this->observations->of($step, fn () => $this->step($step, fn () => $this->steps($step->body)));
 		}
 	}
 
-	private function step(Step $step, Closure $body): void
+	private function step(Step $step, Closure $body): mixed
 	{
-		match ($step->kind) {
+		return match ($step->kind) {
 			'job' => $this->job($body),
 			'request' => $body(),
 			'write' => $this->write($step, isPrepared: true),
 			'rawWrite' => $this->write($step, isPrepared: false),
 			'read' => $this->read(),
 			'throw' => throw new DomainException('The job has thrown'),
-			'error' => $this->frontend->write("INSERT INTO {$this->database->counters()} VALUES (0, 0)"),
+			'error' => $this->frontend->write($this->database->duplicate()),
+			'orphan' => $this->frontend->write($this->database->orphan()),
+			'reader' => $this->reader(),
+			'script' => $this->script($step, Script::from($step->id)),
 			'lockTimeout' => $this->lockTimeout(),
 			'deadlock' => $this->deadlock(),
 			'kill' => $this->kill(),
 			'reconnect' => $this->reconnect(),
-			'try' => $this->catch($body),
+			'try' => $this->catch($body, keeps: false),
+			'keep' => $this->catch($body, keeps: true),
+			'retried' => $this->retried($body),
+			'repeatedCommit' => $this->transaction(fn () => $this->repeatCommit($body)),
 			'transaction' => $this->transaction(fn () => $this->frontend->transaction($body)),
 			'fencedTransaction' => $this->fencedTransaction($body),
 			'rolledBack' => $this->transaction(fn () => $this->beginAndRollBack($body)),
@@ -106,31 +122,89 @@ final class Execution
 	private function job(Closure $body): void
 	{
 		$this->outcome->hasBegun = true;
-		$this->isInCallersTransaction = $this->isInTransaction();
-		$this->outcome->mayHaveLockedFence = $this->isInCallersTransaction || $this->frontend instanceof PlainPdo;
+		$this->outcome->isInCallersTransaction = $this->isInTransaction();
+		$this->outcome->mayHaveLockedFence = $this->outcome->isInCallersTransaction || $this->frontend instanceof PlainPdo;
 		try {
 			// A refusal takes the place of the job's own exception, so that is noted before.
 			$this->frontend->job(fn () => $this->noting($body), $this->usesRedisLock);
 		} catch (Throwable $problem) {
 			$this->outcome->hasSucceeded = false;
+			$this->excuses->jobFailed($problem);
 			throw $problem;
 		}
 	}
 
-	private function write(Step $step, bool $isPrepared): void
+	private function write(Step $step, bool $isPrepared): int
 	{
-		$mark = $this->outcome->tried[] = $this->attempt . $step->number;
+		$mark = $this->mark($step);
+		$rows = $this->frontend->write($this->insertion($mark), $isPrepared);
+		$this->transactions->add($mark);
+		return $rows;
+	}
+
+	private function mark(Step $step, string $suffix = ''): string
+	{
+		$mark = $this->attempt . $step->number . ($this->isRetrying ? 'again' : '') . $suffix;
+		$this->outcome->tried[] = $mark;
 		foreach ($this->running as $call) {
 			$call->tried[] = $mark;
 		}
-		$this->frontend->write("INSERT INTO marks VALUES ('$mark')", $isPrepared);
-		$this->transactions->add($mark);
+		return $mark;
 	}
 
-	private function read(): void
+	private function insertion(string $mark): string
 	{
-		$this->frontend->read('SELECT COUNT(*) FROM marks');
-		$this->hasRead = $this->isInTransaction();
+		return $this->database->insertion($mark, id: crc32($mark) >> 1);
+	}
+
+	private function script(Step $step, Script $script): ?int
+	{
+		if ($script->begins() && $this->isInTransaction()) {
+			return null;
+		}
+		$before = count($this->outcome->tried);
+		$sql = $script->sql($this->database, fn (string $suffix) => $this->insertion($this->mark($step, $suffix)));
+		$marks = array_slice($this->outcome->tried, $before);
+		if (!$this->isInTransaction()) {
+			$this->excuses->scriptOutsideTransaction($script, $sql, $marks);
+		}
+		$send = function () use ($sql, $marks, &$rows): void {
+			$rows = $this->frontend->write($sql, isPrepared: false);
+			array_map($this->transactions->add(...), $marks);
+		};
+		match ($script) {
+			Script::Tenant, Script::BothSchemas => $this->inTenant($send, isEnteredByBody: true),
+			Script::NoForeignKeys => $this->between(null, $send, $this->database::FOREIGN_KEYS_ON),
+			Script::NotCommitting => $this->rollBackAfterError($send),
+			default => $send(),
+		};
+		return $rows;
+	}
+
+	private function rollBackAfterError(Closure $send): void
+	{
+		try {
+			$send();
+		} catch (Throwable $problem) {
+			// SQLite refuses a ROLLBACK if the script has not begun.
+			$this->catch(fn () => $this->frontend->set('ROLLBACK'), keeps: false);
+			throw $problem;
+		}
+	}
+
+	private function read(): int
+	{
+		[$count] = $this->frontend->read("SELECT COUNT(*) FROM marks WHERE mark NOT LIKE '%half'");
+		$this->excuses->hasRead = $this->isInTransaction();
+		return $count;
+	}
+
+	/** The next commit of this transaction is busy. */
+	private function reader(): void
+	{
+		if ($this->isInTransaction()) {
+			$this->database->beginReading($this->frontend->write(...));
+		}
 	}
 
 	private function lockTimeout(): void
@@ -174,7 +248,7 @@ final class Execution
 		}
 	}
 
-	private function catch(Closure $body): void
+	private function catch(Closure $body, bool $keeps): void
 	{
 		try {
 			$body();
@@ -184,16 +258,19 @@ final class Execution
 			if ($this->transactions->mustRollBack || $isPlainRefusal) {
 				throw $problem;
 			}
-			$text = $this->note($problem);
+			if ($keeps) {
+				$this->kept[] = $problem;
+			}
+			$text = $this->excuses->note($problem);
 			if ($this->isInTransaction() && str_contains($text, '[25006]')) {
-				$this->hasTriedToWrite = true;
+				$this->excuses->hasTriedToWrite = true;
 			}
 			// The failed rollback to a savepoint can hide the deadlock that has ended the transaction.
 			$hasEnded = preg_match(self::ENDED_BY_MYSQL, $text)
 				|| ($this->outcome->mayLoseCount && preg_match('/1305 SAVEPOINT/', $text));
 			if ($this->isInTransaction() && ($hasEnded || $this->database->isAborted())) {
 				$this->transactions->isLost = true;
-				$this->excuse(Excuse::WentOn);
+				$this->excuses->add(Excuse::WentOn);
 			}
 		}
 	}
@@ -201,11 +278,65 @@ final class Execution
 	/** @return list<string> as Transactions::run() */
 	private function transaction(Closure $transaction): array
 	{
-		if (!$this->isInTransaction()) {
-			$this->marksBeforeTransaction = count($this->outcome->tried);
-			$this->hasSwitchedSchema = $this->hasRead = $this->hasTriedToWrite = false;
+		if ($this->isInTransaction()) {
+			return $this->transactions->run($transaction);
 		}
-		return $this->transactions->run($transaction);
+		$this->excuses->beginning();
+		try {
+			return $this->transactions->run($transaction);
+		} catch (Throwable $problem) {
+			if ($this->database->hasRefusedCommit()) {
+				$this->excuses->add(Excuse::LeftOpen);
+			}
+			throw $problem;
+		} finally {
+			$this->database->endReading();
+		}
+	}
+
+	/** Only the outermost transaction can be retried. */
+	private function retried(Closure $body): void
+	{
+		if ($this->isInTransaction()) {
+			$this->transaction(fn () => $this->frontend->transaction($body));
+			return;
+		}
+		$attempts = 0;
+		$attempt = function () use ($body, &$attempts): void {
+			$this->isRetrying = ++$attempts > 1;
+			if ($this->isRetrying) {
+				$this->database->endReading();
+				$this->transactions->restarted();
+			}
+			$this->noting($body);
+		};
+		try {
+			$this->transaction(fn () => $this->frontend->retriedTransaction($attempt));
+		} finally {
+			$this->isRetrying = false;
+		}
+	}
+
+	private function repeatCommit(Closure $body): void
+	{
+		$this->frontend->begin();
+		try {
+			$body();
+		} catch (Throwable $problem) {
+			$this->frontend->rollBack();
+			throw $problem;
+		}
+		try {
+			$this->frontend->commit();
+		} catch (Throwable $problem) {
+			if ($this->transactions->depth() > 1) {
+				throw $problem;
+			}
+			$this->excuses->note($problem);
+			$this->excuses->add(Excuse::RepeatedCommit);
+			$this->database->endReading();
+			$this->frontend->commit();
+		}
 	}
 
 	private function fencedTransaction(Closure $body): void
@@ -246,30 +377,33 @@ final class Execution
 	 */
 	private function asRole(Step $step, Closure $body): void
 	{
-		$needsRights = preg_match($this->outcome->hasBegun ? '/inTenant/' : '/inTenant|once/i', (string) $step) === 1;
+		$needsRights = preg_match($this->outcome->hasBegun ? '/tenant|schemas/i' : '/tenant|schemas|once/i', (string) $step) === 1;
 		$role = $this->frontend instanceof PlainPdo || $needsRights ? 'manager' : 'clerk';
 		$local = $this->database->driver === 'pgsql' && $this->isInTransaction() ? 'LOCAL ' : '';
 		$this->between("SET {$local}ROLE $role", $body, $this->database::LEAVE_ROLE);
 	}
 
-	private function inTenant(Closure $body): void
+	private function inTenant(Closure $body, bool $isEnteredByBody = false): void
 	{
-		$this->hasSwitchedSchema = $this->isInTransaction();
+		$this->excuses->hasSwitchedSchema = $this->isInTransaction();
 		$isInOnce = $this->running !== [];
 		$before = count($this->outcome->problems);
+		$enter = $isEnteredByBody ? null : $this->database::ENTER_TENANT;
 		try {
-			$this->noting(fn () => $this->between($this->database::ENTER_TENANT, $body, $this->database::LEAVE_TENANT));
+			$this->noting(fn () => $this->between($enter, $body, $this->database::LEAVE_TENANT));
 		} finally {
 			$problems = array_slice($this->outcome->problems, $before);
 			if ($isInOnce && preg_grep('/NotInTransactionException/', $problems) !== []) {
-				$this->excuse(Excuse::OtherSchema);
+				$this->excuses->add(Excuse::OtherSchema);
 			}
 		}
 	}
 
-	private function between(string $enter, Closure $body, string $leave): void
+	private function between(?string $enter, Closure $body, string $leave): void
 	{
-		$this->frontend->set($enter);
+		if ($enter !== null) {
+			$this->frontend->set($enter);
+		}
 		try {
 			$body();
 		} finally {
@@ -277,14 +411,16 @@ final class Execution
 		}
 	}
 
-	private function once(string $id, Closure $body): void
+	private function once(string $id, Closure $body): bool
 	{
 		$call = $this->outcome->calls[] = new Call($id);
 		$callback = static function () use ($call, $body): void {
 			$call->hasRun = true;
 			$body();
 		};
-		$once = $this->usesRedisLock ? $this->frontend->once(...) : $this->onceByHand(...);
+		$once = $this->usesRedisLock
+			? $this->frontend->once(...)
+			: (new OnceByHand($this->frontend, $this->database))->run(...);
 		$this->running[$this->transactions->depth() + 1] = $call;
 		try {
 			$call->kept = $this->transaction(static fn () => $call->result = $once($id, $callback));
@@ -300,22 +436,7 @@ final class Execution
 		if ($call->result) {
 			$this->transactions->add($call);
 		}
-	}
-
-	private function onceByHand(string $id, Closure $callback): bool
-	{
-		$this->frontend->transaction(function () use ($id, $callback, &$isNew): void {
-			try {
-				$isNew = $this->frontend->write($this->database->insertUnlessPresent('done', "'$id'")) === 1;
-				if ($isNew) {
-					$callback();
-				}
-			} catch (Throwable $problem) {
-				$this->frontend->emptySavepoint();
-				throw $problem;
-			}
-		});
-		return $isNew;
+		return $call->result;
 	}
 
 	/** The rival has inserted the id and has not committed, so once() waits until its timeout. */
@@ -346,7 +467,7 @@ final class Execution
 	private function misuse(Closure $step): void
 	{
 		end($this->running)->isMisused = true;
-		$this->excuse(Excuse::Misuse);
+		$this->excuses->add(Excuse::Misuse);
 		$step();
 	}
 
@@ -363,41 +484,13 @@ final class Execution
 		return $this->transactions->depth() > 0;
 	}
 
-	private function excuse(Excuse $excuse): void
-	{
-		$this->outcome->excuses[$excuse->name] ??= $this->marksBeforeTransaction;
-	}
-
 	private function noting(Closure $work): void
 	{
 		try {
 			$work();
 		} catch (Throwable $problem) {
-			$this->note($problem);
+			$this->excuses->note($problem);
 			throw $problem;
 		}
-	}
-
-	/** @return string the messages of the problem and its causes */
-	private function note(Throwable $problem): string
-	{
-		for ($text = ''; $problem !== null; $problem = $problem->getPrevious()) {
-			$line = $this->outcome->problems[] = $problem::class . ": {$problem->getMessage()}";
-			$this->trace->add("! $line");
-			$text .= "$line\n";
-		}
-		if ($this->outcome->mayLoseCount && preg_match(self::LOST_COUNT, $text) === 1) {
-			$this->excuse(Excuse::LostCount);
-		}
-		if ($this->hasRead && $this->outcome->atClaim !== null && str_contains($text, 'database is locked')) {
-			$this->excuse(Excuse::OldSnapshot);
-		}
-		$isReadOnly = str_contains($text, '[25006]');
-		$hasNoClaim = ($this->hasSwitchedSchema && ($isReadOnly || str_contains($text, 'recorded is missing')))
-			|| (($this->isInCallersTransaction || $this->hasTriedToWrite) && $isReadOnly);
-		if ($this->usesRedisLock && $hasNoClaim) {
-			$this->excuse(Excuse::NoClaim);
-		}
-		return $text;
 	}
 }

@@ -21,12 +21,19 @@ final class Generator
 		'readOnly' => 2, 'asRole' => 2, 'inTenant' => 2,
 	];
 
+	/** Every third seed has these kinds too. In all programs, they would leave too little room for the others. */
+	private const MORE_LEAVES = ['script' => 24, 'orphan' => 4, 'reader' => 6];
+
+	private const MORE_BLOCKS = ['keep' => 5, 'retried' => 5, 'repeatedCommit' => 4];
+
 	/** For the other kinds it is 60. A new connection costs as much as a whole program. */
 	private const PERCENT_OF_PROGRAMS = [
-		'write' => 100, 'transaction' => 100, 'once' => 80, 'kill' => 15, 'reconnect' => 10,
+		'write' => 100, 'transaction' => 100, 'once' => 80, 'kill' => 15, 'reconnect' => 10, 'script' => 80,
 	];
 
-	private const TRANSACTIONS = ['caller', 'transaction', 'fencedTransaction', 'rolledBack', 'once', 'readOnly'];
+	private const TRANSACTIONS = [
+		'caller', 'transaction', 'fencedTransaction', 'rolledBack', 'once', 'readOnly', 'retried', 'repeatedCommit',
+	];
 
 	private const AROUND_SAVEPOINTS = ['write', 'read', 'thenReadOnly', 'rolledBack', 'readOnly', 'asRole', 'inTenant'];
 
@@ -36,6 +43,14 @@ final class Generator
 	private const PERCENT_OF_BLOCKS = [1 => 70, 2 => 45, 3 => 25, 4 => 15];
 
 	private readonly Randomizer $random;
+
+	private readonly bool $hasMore;
+
+	/** @var array<string, int> */
+	private readonly array $leaves;
+
+	/** @var array<string, int> */
+	private readonly array $blocks;
 
 	private int $number = 0;
 
@@ -47,8 +62,11 @@ final class Generator
 	{
 		$this->without = $lacking;
 		$this->random = new Randomizer(new Mt19937($seed));
+		$this->hasMore = $seed % 3 === 0;
+		$this->leaves = self::LEAVES + ($this->hasMore ? self::MORE_LEAVES : []);
+		$this->blocks = self::BLOCKS + ($this->hasMore ? self::MORE_BLOCKS : []);
 		// A program that has only some of the kinds goes deeper into those.
-		foreach (array_keys(self::LEAVES + self::BLOCKS) as $kind) {
+		foreach (array_keys($this->leaves + $this->blocks) as $kind) {
 			if ($this->random->getInt(1, 100) > (self::PERCENT_OF_PROGRAMS[$kind] ?? 60)) {
 				$this->without[] = $kind;
 			}
@@ -67,13 +85,58 @@ final class Generator
 			$job = $this->block('job', $this->steps(['caller']));
 			return [$this->block('transaction', [$form === 2 ? $job : $this->block('try', [$job])])];
 		}
+		if ($this->hasMore && ($form === 5 || $form === 6)) {
+			return [$this->secondAttempt()];
+		}
+		if ($this->hasMore && $form === 7) {
+			return [$this->scripts()];
+		}
 		return [$form === 4 ? $this->savepoints() : $this->block('job', $this->steps(['job']))];
+	}
+
+	/** A job that tries a transaction or its commit again, after something that only the first attempt meets. */
+	private function secondAttempt(): Step
+	{
+		$kind = $this->oneOf(['retried', 'repeatedCommit']);
+		$obstacles = $kind === 'retried' ? ['lockTimeout', 'deadlock', 'reader'] : ['reader', 'orphan'];
+		$obstacle = new Step($this->oneOf($obstacles), ++$this->number);
+		$write = new Step('write', ++$this->number);
+		// On SQLite, the rival only gets its lock before the transaction has written.
+		$steps = $obstacle->kind === 'lockTimeout' ? [$obstacle, $write] : [$write, $obstacle];
+		return $this->block('job', [$this->block('keep', [$this->block($kind, $steps)]), ...$this->steps(['job'])]);
+	}
+
+	/** A job that begins with scripts outside of a transaction, where the fence treats each form in its own way. */
+	private function scripts(): Step
+	{
+		$steps = [];
+		for ($count = 3; $count > 0; $count--) {
+			$steps[] = $this->block('try', [new Step('script', ++$this->number, id: $this->script(['job']))]);
+		}
+		return $this->block('job', [...$steps, ...$this->steps(['job'])]);
+	}
+
+	/** @param list<string> $around */
+	private function script(array $around): string
+	{
+		$isInTransaction = array_intersect($around, self::TRANSACTIONS) !== [];
+		$maySwitch = array_intersect(['inTenant'], [...$around, ...$this->lacking]) === [];
+		$fits = static fn (Script $one): bool =>
+			($maySwitch || !$one->switchesSchema()) && !($isInTransaction && $one->begins());
+		return $this->oneOf(array_column(array_filter(Script::cases(), $fits), 'value'));
+	}
+
+	/** @param list<string> $names */
+	private function oneOf(array $names): string
+	{
+		$names = array_values(array_diff($names, $this->lacking));
+		return $names[$this->random->getInt(0, count($names) - 1)];
 	}
 
 	/** A rollback to a savepoint can free the rows of a claim or an early check. Chance seldom gets there. */
 	private function savepoints(): Step
 	{
-		$others = array_diff(array_keys(self::LEAVES + self::BLOCKS), self::AROUND_SAVEPOINTS);
+		$others = array_diff(array_keys($this->leaves + $this->blocks), self::AROUND_SAVEPOINTS);
 		$this->without = [...$this->lacking, ...$others];
 		$before = $this->random->getInt(1, 4) === 1 ? [] : [new Step('write', ++$this->number)];
 		$around = ['job', 'transaction'];
@@ -96,16 +159,22 @@ final class Generator
 		$steps = [];
 		for ($count = $this->random->getInt(1, 3); $count > 0; $count--) {
 			$isBlock = $this->random->getInt(1, 100) <= (self::PERCENT_OF_BLOCKS[count($around)] ?? 0);
-			$kind = $this->pick($isBlock ? self::BLOCKS : self::LEAVES, $around);
-			$id = in_array($kind, self::WITH_ID, true) ? 'abc'[$this->random->getInt(0, 2)] : '';
+			$kind = $this->pick($isBlock ? $this->blocks : $this->leaves, $around);
+			$id = match (true) {
+				in_array($kind, self::WITH_ID, true) => 'abc'[$this->random->getInt(0, 2)],
+				$kind === 'script' => $this->script($around),
+				default => '',
+			};
 			$step = new Step($kind, ++$this->number, $isBlock ? $this->steps([...$around, $kind]) : null, $id);
 			if ($kind === 'thenReadOnly') {
 				// In the place of the outermost block, so that the depth stays.
 				$around[0] = 'readOnly';
 			}
 			// Without this, few programs would get past their first error.
-			$fails = in_array($kind, ['error', 'lockTimeout', 'deadlock', 'contestedOnce'], true);
-			$steps[] = $fails && $this->random->getInt(0, 1) === 1 ? $this->block('try', [$step]) : $step;
+			$fails = in_array($kind, ['error', 'lockTimeout', 'deadlock', 'contestedOnce', 'orphan'], true)
+				|| in_array($id, ['failing', 'notCommitting'], true);
+			$catch = $this->hasMore ? 'keep' : 'try';
+			$steps[] = $fails && $this->random->getInt(0, 1) === 1 ? $this->block($catch, [$step]) : $step;
 		}
 		return $steps;
 	}
@@ -129,7 +198,7 @@ final class Generator
 			...array_intersect($around, ['asRole', 'inTenant']),
 		];
 		if (array_intersect($around, self::TRANSACTIONS) === []) {
-			array_push($without, 'deadlock', 'thenReadOnly');
+			array_push($without, 'deadlock', 'thenReadOnly', 'reader');
 		}
 		if (in_array('readOnly', $around, true) && $this->random->getInt(1, 4) > 1) {
 			// Most of what follows READ ONLY should be able to succeed.

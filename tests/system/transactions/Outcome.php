@@ -15,6 +15,21 @@ final class Outcome
 	/** @var list<string> the marks of the writes that it has come to, in their order */
 	public array $tried = [];
 
+	/** @var list<string> those whose write has returned, as has the commit of each transaction around it */
+	public array $promised = [];
+
+	/** @var list<string> those that a script outside of a transaction has written before it failed */
+	public array $halves = [];
+
+	/** @var array<string, list<string>> the marks of each script that turns foreign keys off outside of a transaction */
+	public array $checkedBeforehand = [];
+
+	/** @var list<string> what it has seen after each step, in the words of Observations */
+	public array $seen = [];
+
+	/** How many of these came before the first excuse. */
+	public int $seenBeforeExcuse = PHP_INT_MAX;
+
 	/** @var list<Call> */
 	public array $calls = [];
 
@@ -30,6 +45,8 @@ final class Outcome
 	/** The job has its fence, so a successor's is larger. */
 	public bool $hasBegun = false;
 
+	public bool $isInCallersTransaction = false;
+
 	/** The job has claimed inside a transaction, which keeps the fence's row locked until its end. */
 	public bool $mayHaveLockedFence = false;
 
@@ -41,6 +58,9 @@ final class Outcome
 	/** How many calls the worker has made on PDO since the job began. The successor can come before each. */
 	public int $moments = 0;
 
+	/** @var list<int> those calls that have sent a script */
+	public array $momentsOfScripts = [];
+
 	/** @var list<string> the committed marks after the program */
 	public array $marks;
 
@@ -49,6 +69,9 @@ final class Outcome
 
 	/** @var array{list<string>, list<string>}|null marks and ids when the successor had claimed; null: it has not */
 	public ?array $atClaim = null;
+
+	/** The call on PDO that came directly after the successor's claim. */
+	public string $afterClaim = '';
 
 	/** How the next job's connection differs from a new one; null: it does not. */
 	public ?string $leftover = null;

@@ -30,7 +30,8 @@ final class Simulation
 		}
 		$lacking = $this->worker->database->lacks($seed);
 		if ($this->worker->frontend instanceof PlainPdo) {
-			$lacking[] = 'request';
+			// FenceGuard sees no commit, and its check needs a transaction that has begun before the script.
+			array_push($lacking, 'request', 'repeatedCommit', 'committing', 'notCommitting');
 		}
 		$program = (new Generator($seed, $lacking))->program();
 		$this->worker->trace->add("=== seed $seed: " . Step::show($program));
@@ -58,12 +59,15 @@ final class Simulation
 		$broken = array_filter([
 			'once' => $this->checks->once($fenced, ...$retry),
 			'same rows' => $this->checks->sameRows($fenced, $control),
+			'lost write' => $this->checks->noLostWrite($fenced),
+			'same view' => $this->checks->sameView($fenced, $control),
 			'next job' => $this->checks->nextJob($fenced, $control),
 		]);
 		$moments = match (true) {
 			$fenced->moments === 0 => [],
 			$everyMoment => range(0, $fenced->moments - 1),
-			default => [crc32("$seed") % $fenced->moments],
+			// Also try directly before each script, where a check that was sent beforehand has just passed.
+			default => array_unique([crc32("$seed") % $fenced->moments, ...$fenced->momentsOfScripts]),
 		};
 		while ($broken === [] && $moments !== []) {
 			$late = $this->worker->overtaken($program, array_pop($moments), thenCleanUp: $seed % 4 === 0);
@@ -72,6 +76,7 @@ final class Simulation
 			$broken = array_filter([
 				'overtaken' => $this->checks->overtaken($late, $fenced),
 				'once, overtaken and retried' => $this->checks->once($late, ...$retry),
+				'lost write, overtaken' => $this->checks->noLostWrite($late),
 				'next job after an overtaken one' => $this->checks->nextJob($late, $control),
 			]);
 		}

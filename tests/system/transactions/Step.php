@@ -8,7 +8,7 @@ final class Step
 {
 	/**
 	 * @param list<Step>|null $body null: it is no block
-	 * @param string $id for the kinds that use an id of once()
+	 * @param string $id for the kinds that use an id of once(), and the form of a script
 	 */
 	public function __construct(
 		public readonly string $kind,
@@ -27,7 +27,7 @@ final class Step
 	public function __toString(): string
 	{
 		return $this->kind
-			. (in_array($this->kind, ['write', 'rawWrite'], true) ? $this->number : '')
+			. (in_array($this->kind, ['write', 'rawWrite', 'script'], true) ? $this->number : '')
 			. ($this->id === '' ? '' : "($this->id)")
 			. ($this->body === null ? '' : '{' . self::show($this->body) . '}');
 	}

@@ -17,6 +17,10 @@ final class Transactions
 	/** @var list<list<string|Call>> the marks and the calls that each open one would commit, outermost first */
 	private array $open = [];
 
+	public function __construct(private readonly Outcome $outcome)
+	{
+	}
+
 	public function depth(): int
 	{
 		return count($this->open);
@@ -50,7 +54,17 @@ final class Transactions
 			$this->open[array_key_last($this->open)][] = $done;
 		} elseif ($done instanceof Call) {
 			$done->isPromised = true;
+		} else {
+			$this->outcome->promised[] = $done;
 		}
+	}
+
+	/** The outermost transaction was rolled back, and has begun again. */
+	public function restarted(): void
+	{
+		$this->rolledBack();
+		$this->isLost = false;
+		$this->mustRollBack = false;
 	}
 
 	public function rolledBack(): void

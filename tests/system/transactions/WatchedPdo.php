@@ -13,6 +13,14 @@ final class WatchedPdo extends PDO
 	/** @var (Closure(string): void)|null */
 	public static ?Closure $watcher = null;
 
+	private bool $isCommitting = false;
+
+	/** Whether commit() has failed, and has left the transaction open. */
+	public function hasRefusedCommit(): bool
+	{
+		return $this->isCommitting && $this->inTransaction();
+	}
+
 	public function exec(string $statement): int|false
 	{
 		self::$watcher?->__invoke($statement);
@@ -35,12 +43,15 @@ final class WatchedPdo extends PDO
 	public function beginTransaction(): bool
 	{
 		self::$watcher?->__invoke('beginTransaction()');
-		return parent::beginTransaction();
+		$hasBegun = parent::beginTransaction();
+		$this->isCommitting = false;
+		return $hasBegun;
 	}
 
 	public function commit(): bool
 	{
 		self::$watcher?->__invoke('commit()');
+		$this->isCommitting = true;
 		return parent::commit();
 	}
 

@@ -65,11 +65,15 @@ final class Worker
 		WatchedPdo::$watcher = function (string $sql) use ($outcome, $moment, $thenCleanUp, &$previous): void {
 			$this->database->awaitClosed();
 			$now = $outcome->hasBegun ? $outcome->moments++ : -1;
+			if ($now >= 0 && preg_match('/INTO marks.*;/', $sql) === 1) {
+				$outcome->momentsOfScripts[] = $now;
+			}
 			// A successor that had to wait tries again wherever the rows may have become free.
 			$mayBeFree = preg_match('/commit|rollback|DO 0/i', $previous . $sql) === 1;
 			$isDue = $now === $moment || ($now > $moment && $mayBeFree);
 			if ($isDue && $outcome->atClaim === null && $this->database->overtake($thenCleanUp)) {
 				$outcome->atClaim = $this->database->committed();
+				$outcome->afterClaim = $sql;
 				$this->trace->add('-- the successor has claimed' . ($thenCleanUp ? ', then a clean-up' : ''));
 			}
 			$this->trace->add("  $sql");
@@ -78,24 +82,32 @@ final class Worker
 		$execution = new Execution($this->frontend, $this->database, $this->trace, $outcome, $usesRedisLock, $attempt);
 		$execution->run($program);
 		WatchedPdo::$watcher = null;
-		$this->nextJob($outcome);
+		$this->nextJob($outcome, $usesRedisLock);
+		$execution->dropExceptions();
+		if ($outcome->leftover !== null || $outcome->hasMet('/StaleFenceException/')) {
+			// Collect cycles, as a worker does. An exception in one could keep a session open for later programs.
+			gc_collect_cycles();
+		}
+		$this->replaceSpoiltConnection($outcome);
 		$this->trace->add("-- $outcome" . ($outcome->leftover === null ? '' : "; next job: $outcome->leftover"));
 		return $outcome;
 	}
 
 	/** A job without a lock, which writes in a transaction. That would also commit what the last job has left open. */
-	private function nextJob(Outcome $outcome): void
+	private function nextJob(Outcome $outcome, bool $usedRedisLock): void
 	{
 		$mark = 'next' . bin2hex(random_bytes(4));
 		try {
 			$this->noticeKill($outcome);
 			$found = $this->connection();
-			if ($found !== $this->newConnection) {
+			if ($usedRedisLock && $found !== $this->newConnection) {
 				// Only now, because a new connection after each refusal would double the cost of a program.
+				// Not after the control, whose connection would be closed because of an earlier program's refusal.
 				$this->frontend->betweenJobs();
 				$found = $this->connection();
 			}
-			$this->frontend->transaction(fn () => $this->frontend->write("INSERT INTO marks VALUES ('$mark')", false));
+			$insertion = "INSERT INTO marks (mark) VALUES ('$mark')";
+			$this->frontend->transaction(fn () => $this->frontend->write($insertion, false));
 			$outcome->leftover = $found === $this->newConnection ? null : json_encode($found);
 		} catch (Throwable $problem) {
 			$outcome->leftover = $problem->getMessage();
@@ -106,6 +118,10 @@ final class Worker
 		if (!in_array($mark, $marks, true)) {
 			$outcome->leftover ??= 'its write was not committed';
 		}
+	}
+
+	private function replaceSpoiltConnection(Outcome $outcome): void
+	{
 		if ($outcome->leftover !== null) {
 			$this->database->kill();
 			$this->frontend->reset();

@@ -21,8 +21,8 @@ prepare_simulation() {
 	run_child "$root/integrations/symfony/install" "$2" >/dev/null
 	export TEST_WORK=$work TEST_LARAVEL_VENDOR=$laravel/vendor TEST_SYMFONY_VENDOR=$build_root/symfony/$2/vendor
 	mkdir -p "$work/opcache"
-	# With arguments in it, a stack trace could keep a connection open until the next garbage collection.
+	# Traces have arguments, as without a php.ini, so an exception keeps alive whatever was passed on its way.
 	# shellcheck disable=SC2034 # the caller runs it
-	simulate=("$(php_binary)" -d zend.exception_ignore_args=1 -d display_errors=stderr -d memory_limit=1G
+	simulate=("$(php_binary)" -d zend.exception_ignore_args=0 -d display_errors=stderr -d memory_limit=1G
 		-d opcache.enable_cli=1 -d "opcache.file_cache=$work/opcache" "$root/tests/system/transactions/simulate.php")
 }

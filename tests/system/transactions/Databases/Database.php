@@ -23,6 +23,8 @@ abstract class Database
 	/** What stands before a table's name in the default schema, and in the tenant's. */
 	protected const SCHEMAS = [''];
 
+	protected const FOREIGN_KEY = 'FOREIGN KEY (counter) REFERENCES counters (id) DEFERRABLE INITIALLY DEFERRED';
+
 	/** The successor's and the observer's. */
 	protected PDO $observer;
 
@@ -38,13 +40,14 @@ abstract class Database
 		$this->observer = new PDO($dsn);
 		$this->createSchemas();
 		foreach (static::SCHEMAS as $schema) {
-			$this->observer->exec("CREATE TABLE {$schema}marks (mark VARCHAR(20))");
+			$this->observer->exec("CREATE TABLE {$schema}marks (mark VARCHAR(20), " . static::ID_COLUMN . ')');
 			$this->observer->exec("CREATE TABLE {$schema}done (id VARCHAR(20) PRIMARY KEY)");
 			Schema::create($this->observer, "{$schema}redislock_fences");
 		}
 		$this->observer->exec("CREATE TABLE {$this->counters()} (id INT PRIMARY KEY, n INT)");
 		$rows = array_map(static fn (int $id): string => "($id, 0)", range(0, 60));
 		$this->observer->exec("INSERT INTO {$this->counters()} VALUES " . implode(', ', $rows));
+		$this->observer->exec("CREATE TABLE {$this->orphans()} (counter INT, " . static::FOREIGN_KEY . ')');
 		$this->finishTables();
 		$this->rival = new PDO($dsn);
 		$this->setUp($this->observer);
@@ -109,6 +112,40 @@ abstract class Database
 	public function counters(): string
 	{
 		return static::SCHEMAS[0] . 'counters';
+	}
+
+	/** @param int $id what lastInsertId() then returns, unless the database chooses that itself */
+	public function insertion(string $mark, int $id): string
+	{
+		return "INSERT INTO marks VALUES ('$mark', $id)";
+	}
+
+	/** A write that fails. */
+	public function duplicate(): string
+	{
+		return "INSERT INTO {$this->counters()} VALUES (0, 0)";
+	}
+
+	/** A write that violates a foreign key. MySQL refuses it at once, and the others refuse its commit. */
+	public function orphan(): string
+	{
+		return "INSERT INTO {$this->orphans()} VALUES (-1)";
+	}
+
+	/** Ends what Sqlite::beginReading() has begun. */
+	public function endReading(): void
+	{
+	}
+
+	/** Whether the worker still has a transaction whose commit has failed. Ask when it should have none. */
+	public function hasRefusedCommit(): bool
+	{
+		return false;
+	}
+
+	protected function orphans(): string
+	{
+		return static::SCHEMAS[0] . 'orphans';
 	}
 
 	/** A new connection for the worker. */

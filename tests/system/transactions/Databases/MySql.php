@@ -18,6 +18,14 @@ final class MySql extends Database
 
 	public const LEAVE_ROLE = 'SET ROLE NONE';
 
+	public const FOREIGN_KEYS_OFF = 'SET foreign_key_checks = 0';
+
+	public const FOREIGN_KEYS_ON = 'SET foreign_key_checks = 1';
+
+	protected const ID_COLUMN = 'id BIGINT AUTO_INCREMENT, KEY (id)';
+
+	protected const FOREIGN_KEY = 'FOREIGN KEY (counter) REFERENCES counters (id)';
+
 	protected const SCHEMAS = ['redislock.', 'tenant.'];
 
 	private const UNKNOWN_SESSION = 1094;
@@ -29,12 +37,12 @@ final class MySql extends Database
 	{
 		// MySQL's shortest lock timeout is a whole second.
 		$mayWait = $this->name === 'mariadb' || $seed % 50 === 0;
-		return $mayWait ? ['thenReadOnly'] : ['thenReadOnly', 'lockTimeout', 'contestedOnce'];
+		return ['thenReadOnly', 'reader', ...($mayWait ? [] : ['lockTimeout', 'contestedOnce'])];
 	}
 
 	public function settings(): string
 	{
-		return 'SELECT CURRENT_ROLE(), DATABASE(), @@wait_timeout, @@autocommit';
+		return 'SELECT CURRENT_ROLE(), DATABASE(), @@wait_timeout, @@autocommit, @@foreign_key_checks';
 	}
 
 	public function insertUnlessPresent(string $table, string $values): string

@@ -15,6 +15,12 @@ final class PostgreSql extends Database
 
 	public const LEAVE_ROLE = 'RESET ROLE';
 
+	public const FOREIGN_KEYS_OFF = 'SET session_replication_role = replica';
+
+	public const FOREIGN_KEYS_ON = 'RESET session_replication_role';
+
+	protected const ID_COLUMN = 'id BIGINT';
+
 	protected const SCHEMAS = ['public.', 'tenant.'];
 
 	/** PDO cannot send a statement without waiting for its answer. */
@@ -24,7 +30,7 @@ final class PostgreSql extends Database
 
 	public function lacks(int $seed): array
 	{
-		return [];
+		return ['reader'];
 	}
 
 	public function settings(): string
@@ -36,6 +42,12 @@ final class PostgreSql extends Database
 	public function insertUnlessPresent(string $table, string $values): string
 	{
 		return "INSERT INTO $table VALUES ($values) ON CONFLICT DO NOTHING";
+	}
+
+	public function insertion(string $mark, int $id): string
+	{
+		// lastInsertId() only knows the sequences that nextval() has used.
+		return "INSERT INTO marks VALUES ('$mark', nextval('public.ids') + setval('public.ids', $id + 1))";
 	}
 
 	public function isAborted(): bool
@@ -94,6 +106,7 @@ final class PostgreSql extends Database
 		$tables = implode(', ', $this->tables());
 		$this->observer->exec(<<<SQL
 			CREATE ROLE clerk; CREATE ROLE manager;
+			CREATE SEQUENCE public.ids; GRANT ALL ON public.ids TO clerk, manager;
 			GRANT USAGE ON SCHEMA public, tenant TO clerk, manager;
 			GRANT ALL ON $tables TO clerk, manager;
 			REVOKE ALL ON public.redislock_fences, tenant.redislock_fences FROM clerk
@@ -128,7 +141,7 @@ final class PostgreSql extends Database
 	/** @return list<string> */
 	private function tables(): array
 	{
-		$tables = [$this->counters()];
+		$tables = [$this->counters(), $this->orphans()];
 		foreach (self::SCHEMAS as $schema) {
 			array_push($tables, "{$schema}marks", "{$schema}done", "{$schema}redislock_fences");
 		}

@@ -6,14 +6,18 @@ namespace RedisLock\Tests\Transactions\Frontends;
 use ArrayObject;
 use Closure;
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception\RetryableException;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Once;
 use RedisLock\Tests\Transactions\Databases\Database;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
+use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Messenger\Worker;
+use Throwable;
 
 /** Synchronous messages with fenceWrites. The lock is that of an application's tests, so there is no Redis. */
 final class Dbal implements Frontend
@@ -27,6 +31,9 @@ final class Dbal implements Frontend
 	private readonly EventDispatcherInterface $events;
 
 	private ?MessageLock $lock = null;
+
+	/** A job is running without a lock. */
+	private bool $isInControl = false;
 
 	public function __construct(Database $database, string $folder)
 	{
@@ -51,7 +58,15 @@ final class Dbal implements Frontend
 	public function job(Closure $body, bool $isLocked): void
 	{
 		if (!$isLocked) {
-			$body();
+			$this->isInControl = true;
+			try {
+				$body();
+			} catch (Throwable $problem) {
+				// Wrap it, as the bus does for any handler.
+				throw new HandlerFailedException(new Envelope(new ArrayObject()), [$problem]);
+			} finally {
+				$this->isInControl = false;
+			}
 			return;
 		}
 		$message = new ArrayObject(['body' => function (MessageLock $lock) use ($body): void {
@@ -83,6 +98,16 @@ final class Dbal implements Frontend
 	public function transaction(Closure $body): void
 	{
 		$this->db->transactional($body);
+	}
+
+	public function retriedTransaction(Closure $body): void
+	{
+		try {
+			$this->transaction($body);
+		} catch (RetryableException $problem) {
+			// The variable keeps the exception alive during the second attempt, as in most loops.
+			$this->transaction($body);
+		}
 	}
 
 	public function fencedTransaction(Closure $body): void
@@ -117,6 +142,11 @@ final class Dbal implements Frontend
 			: $this->lock->once($id, $callback);
 	}
 
+	public function convertsErrorOfOnce(string $id): bool
+	{
+		return !$this->isInControl || $id === 'c';
+	}
+
 	public function reconnect(): void
 	{
 		$this->db->close();
@@ -125,6 +155,22 @@ final class Dbal implements Frontend
 	public function betweenJobs(): void
 	{
 		$this->events->dispatch(new WorkerRunningEvent(new Worker([], $this->bus), false));
+	}
+
+	public function level(): int
+	{
+		return $this->db->getTransactionNestingLevel();
+	}
+
+	public function errorInfo(): ?array
+	{
+		// DBAL only reports errors through its exceptions.
+		return null;
+	}
+
+	public function lastInsertId(): string
+	{
+		return (string) $this->db->lastInsertId();
 	}
 
 	public function state(): array

@@ -22,6 +22,9 @@ interface Frontend
 
 	public function transaction(Closure $body): void;
 
+	/** Runs the transaction once more after a deadlock, a lock timeout or a busy commit. */
+	public function retriedTransaction(Closure $body): void;
+
 	/** Laravel's method of that name. Elsewhere it is transaction(). */
 	public function fencedTransaction(Closure $body): void;
 
@@ -36,10 +39,21 @@ interface Frontend
 
 	public function once(string $id, Closure $callback): bool;
 
+	/** Whether once() throws the framework's exception if it cannot insert this id, and not that of PDO. */
+	public function convertsErrorOfOnce(string $id): bool;
+
 	public function reconnect(): void;
 
 	/** Sends the event that a worker has between two jobs. After a refusal, redislock then closes the connection. */
 	public function betweenJobs(): void;
+
+	/** The number of open transactions, as the client counts them. */
+	public function level(): int;
+
+	/** @return array<int, mixed>|null that of PDO; null: there is none to ask */
+	public function errorInfo(): ?array;
+
+	public function lastInsertId(): string;
 
 	/** @return array<string, mixed> what the client believes of its connection. It sends nothing */
 	public function state(): array;

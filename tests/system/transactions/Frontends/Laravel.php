@@ -83,6 +83,11 @@ final class Laravel implements Frontend, ConnectorInterface
 		DB::transaction($body);
 	}
 
+	public function retriedTransaction(Closure $body): void
+	{
+		DB::transaction($body, attempts: 2);
+	}
+
 	public function fencedTransaction(Closure $body): void
 	{
 		if ($this->job === null) {
@@ -124,6 +129,11 @@ final class Laravel implements Frontend, ConnectorInterface
 		return $this->job === null || $id === 'c' ? Once::run($id, $callback) : Fenced::once($id, $callback);
 	}
 
+	public function convertsErrorOfOnce(string $id): bool
+	{
+		return false;
+	}
+
 	public function reconnect(): void
 	{
 		DB::reconnect();
@@ -132,6 +142,22 @@ final class Laravel implements Frontend, ConnectorInterface
 	public function betweenJobs(): void
 	{
 		event(new JobPopping('sync'));
+	}
+
+	public function level(): int
+	{
+		return DB::transactionLevel();
+	}
+
+	public function errorInfo(): ?array
+	{
+		$pdo = DB::getRawPdo();
+		return $pdo instanceof PDO ? $pdo->errorInfo() : null;
+	}
+
+	public function lastInsertId(): string
+	{
+		return DB::getPdo()->lastInsertId();
 	}
 
 	public function state(): array

@@ -66,8 +66,8 @@ final class PlainPdo implements Frontend
 	public function transaction(Closure $body): void
 	{
 		$level = $this->level;
+		$this->begin();
 		try {
-			$this->begin();
 			$body();
 			$this->commit();
 		} catch (Throwable $problem) {
@@ -78,6 +78,18 @@ final class PlainPdo implements Frontend
 				// The server has ended the transaction.
 			}
 			throw $problem;
+		}
+	}
+
+	public function retriedTransaction(Closure $body): void
+	{
+		try {
+			$this->transaction($body);
+		} catch (PDOException $problem) {
+			if (preg_match('/deadlock|lock (wait )?timeout|is locked/i', $problem->getMessage()) !== 1) {
+				throw $problem;
+			}
+			$this->transaction($body);
 		}
 	}
 
@@ -124,6 +136,11 @@ final class PlainPdo implements Frontend
 		}
 	}
 
+	public function convertsErrorOfOnce(string $id): bool
+	{
+		return false;
+	}
+
 	public function reconnect(): void
 	{
 		if ($this->level === 0) {
@@ -133,6 +150,21 @@ final class PlainPdo implements Frontend
 
 	public function betweenJobs(): void
 	{
+	}
+
+	public function level(): int
+	{
+		return $this->level;
+	}
+
+	public function errorInfo(): ?array
+	{
+		return $this->pdo?->errorInfo();
+	}
+
+	public function lastInsertId(): string
+	{
+		return $this->pdo()->lastInsertId();
 	}
 
 	public function state(): array

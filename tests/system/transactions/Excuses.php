@@ -1,0 +1,95 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Tests\Transactions;
+
+use PDOException;
+use Throwable;
+
+/** Notes the exceptions of one run, and recognizes from them the cases in which the manual promises less. */
+final class Excuses
+{
+	private const LOST_COUNT = '/SAVEPOINT \w+ does not exist|(no|already an) active transaction/i';
+
+	/** Inside the last transaction. */
+	public bool $hasSwitchedSchema = false;
+
+	/** Inside the last transaction. */
+	public bool $hasRead = false;
+
+	/** Inside the last transaction, the program has caught the error of a write under READ ONLY. */
+	public bool $hasTriedToWrite = false;
+
+	private int $marksBeforeTransaction = 0;
+
+	private int $seenBeforeTransaction = 0;
+
+	public function __construct(
+		private readonly Trace $trace,
+		private readonly Outcome $outcome,
+		private readonly bool $usesRedisLock,
+	) {
+	}
+
+	/** Call this before each outermost transaction. */
+	public function beginning(): void
+	{
+		$this->marksBeforeTransaction = count($this->outcome->tried);
+		$this->seenBeforeTransaction = count($this->outcome->seen);
+		$this->hasSwitchedSchema = false;
+		$this->hasRead = false;
+		$this->hasTriedToWrite = false;
+	}
+
+	public function add(Excuse $excuse): void
+	{
+		$this->outcome->excuses[$excuse->name] ??= $this->marksBeforeTransaction;
+		// The other cases are only recognized when their exception has already passed through some steps.
+		$beginsNow = in_array($excuse, [Excuse::Misuse, Excuse::WentOn, Excuse::LeftOpen, Excuse::RepeatedCommit], true);
+		$seen = $beginsNow ? count($this->outcome->seen) : $this->seenBeforeTransaction;
+		$this->outcome->seenBeforeExcuse = min($this->outcome->seenBeforeExcuse, $seen);
+	}
+
+	/** @param list<string> $marks */
+	public function scriptOutsideTransaction(Script $script, string $sql, array $marks): void
+	{
+		if ($script === Script::Failing) {
+			$this->outcome->halves[] = $marks[0];
+		}
+		if ($script === Script::NoForeignKeys) {
+			$this->outcome->checkedBeforehand[$sql] = $marks;
+		}
+	}
+
+	/** The end of a job may be the first to notice that its caller's transaction has lost its connection. */
+	public function jobFailed(Throwable $problem): void
+	{
+		$isLost = $problem instanceof PDOException && str_contains($problem->getMessage(), 'gone away');
+		if ($isLost && $this->usesRedisLock && $this->outcome->isInCallersTransaction && $this->outcome->wasKilled) {
+			$this->outcome->seenBeforeExcuse = min($this->outcome->seenBeforeExcuse, count($this->outcome->seen));
+		}
+	}
+
+	/** @return string the messages of the problem and its causes */
+	public function note(Throwable $problem): string
+	{
+		for ($text = ''; $problem !== null; $problem = $problem->getPrevious()) {
+			$line = $this->outcome->problems[] = $problem::class . ": {$problem->getMessage()}";
+			$this->trace->add("! $line");
+			$text .= "$line\n";
+		}
+		if ($this->outcome->mayLoseCount && preg_match(self::LOST_COUNT, $text) === 1) {
+			$this->add(Excuse::LostCount);
+		}
+		if ($this->hasRead && $this->outcome->atClaim !== null && str_contains($text, 'database is locked')) {
+			$this->add(Excuse::OldSnapshot);
+		}
+		$isReadOnly = str_contains($text, '[25006]');
+		$hasNoClaim = ($this->hasSwitchedSchema && ($isReadOnly || str_contains($text, 'recorded is missing')))
+			|| (($this->outcome->isInCallersTransaction || $this->hasTriedToWrite) && $isReadOnly);
+		if ($this->usesRedisLock && $hasNoClaim) {
+			$this->add(Excuse::NoClaim);
+		}
+		return $text;
+	}
+}
