@@ -124,7 +124,8 @@ final class Checks
 	/** SQLite has one lock for all rows, so the rival may have waited for the fence's row. That is another story. */
 	private function hasDelayedRival(Outcome $fenced, Outcome $control): bool
 	{
-		return $this->driver === 'sqlite' && $fenced->mayHaveLockedFence && $fenced->rivalsLuck !== $control->rivalsLuck;
+		return $this->driver === 'sqlite' && $fenced->mayHaveLockedFence
+			&& $fenced->rivalsLuck !== $control->rivalsLuck;
 	}
 
 	/** A script that fails is rolled back as a whole in the fence's transaction. PostgreSQL always does that. */

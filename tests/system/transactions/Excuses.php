@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tests\Transactions;
 
+use Closure;
 use PDOException;
 use Throwable;
 
@@ -44,9 +45,11 @@ final class Excuses
 	public function add(Excuse $excuse): void
 	{
 		$this->outcome->excuses[$excuse->name] ??= $this->marksBeforeTransaction;
-		// The other cases are only recognized when their exception has already passed through some steps.
-		$beginsNow = in_array($excuse, [Excuse::Misuse, Excuse::WentOn, Excuse::LeftOpen, Excuse::RepeatedCommit], true);
-		$seen = $beginsNow ? count($this->outcome->seen) : $this->seenBeforeTransaction;
+		// Some cases are only recognized when their exception has already passed through some steps.
+		$seen = match ($excuse) {
+			Excuse::Misuse, Excuse::WentOn, Excuse::LeftOpen, Excuse::RepeatedCommit => count($this->outcome->seen),
+			default => $this->seenBeforeTransaction,
+		};
 		$this->outcome->seenBeforeExcuse = min($this->outcome->seenBeforeExcuse, $seen);
 	}
 
@@ -67,6 +70,16 @@ final class Excuses
 		$isLost = $problem instanceof PDOException && str_contains($problem->getMessage(), 'gone away');
 		if ($isLost && $this->usesRedisLock && $this->outcome->isInCallersTransaction && $this->outcome->wasKilled) {
 			$this->outcome->seenBeforeExcuse = min($this->outcome->seenBeforeExcuse, count($this->outcome->seen));
+		}
+	}
+
+	public function noting(Closure $work): void
+	{
+		try {
+			$work();
+		} catch (Throwable $problem) {
+			$this->note($problem);
+			throw $problem;
 		}
 	}
 

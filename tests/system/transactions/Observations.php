@@ -39,7 +39,8 @@ final class Observations
 		$seen['level'] = $this->frontend->level();
 		if (in_array($step->kind, self::STATEMENTS, true)) {
 			$errorInfo = $this->frontend->errorInfo();
-			$seen['errorInfo'] = $this->mayBeOfBusyClaim($step, $errorInfo[2] ?? '') ? '00000' : self::codes($errorInfo);
+			$isIgnored = $this->mayBeOfBusyClaim($step, $errorInfo[2] ?? '');
+			$seen['errorInfo'] = $isIgnored ? '00000' : self::codes($errorInfo);
 		}
 		if ($hasInserted) {
 			// Ask last, because this call clears errorInfo().

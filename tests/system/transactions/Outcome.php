@@ -21,7 +21,7 @@ final class Outcome
 	/** @var list<string> those that a script outside of a transaction has written before it failed */
 	public array $halves = [];
 
-	/** @var array<string, list<string>> the marks of each script that turns foreign keys off outside of a transaction */
+	/** @var array<string, list<string>> by the SQL of a script that turns foreign keys off: its marks */
 	public array $checkedBeforehand = [];
 
 	/** @var list<string> what it has seen after each step, in the words of Observations */

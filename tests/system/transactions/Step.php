@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tests\Transactions;
 
-/** One step of a program, with the steps inside it. Execution says what each kind does. */
+/** One step of a program, with the steps inside it. Execution::step() says what each kind does. */
 final class Step
 {
 	/**

@@ -14,11 +14,22 @@ final class Transactions
 	/** The manual tells the program to let the exception pass, up to the outermost transaction. */
 	public bool $mustRollBack = false;
 
+	/** The outermost one is in its second attempt. */
+	public bool $isRetrying = false;
+
+	/** @var array<int, Call> the calls of once() whose callbacks are running, by the depth of their transactions */
+	public array $running = [];
+
 	/** @var list<list<string|Call>> the marks and the calls that each open one would commit, outermost first */
 	private array $open = [];
 
 	public function __construct(private readonly Outcome $outcome)
 	{
+	}
+
+	public function isOpen(): bool
+	{
+		return $this->open !== [];
 	}
 
 	public function depth(): int
