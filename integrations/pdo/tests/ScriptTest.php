@@ -50,7 +50,9 @@ final class ScriptTest extends TestCase
 	#[TestWith(['pgsql', "BEGIN; SET LOCAL search_path = ''; UPDATE public.writes SET value = 1; COMMIT"])]
 	#[TestWith(['pgsql', "SET search_path = ''; BEGIN; UPDATE public.writes SET value = 1; COMMIT"])]
 	#[TestWith(['pgsql', 'BEGIN ISOLATION LEVEL SERIALIZABLE; @; SET LOCAL search_path = north; COMMIT'])]
-	#[TestWith(['pgsql', 'BEGIN; @; DELETE FROM redislock_fences; COMMIT'])]
+	#[TestWith(['pgsql', 'BEGIN; SET search_path = north, public; LOCK writes; @; COMMIT'])]
+	#[TestWith(['pgsql', 'BEGIN; @; DO $$ BEGIN SET LOCAL search_path = north; END $$; COMMIT'])]
+	#[TestWith(['pgsql', 'SET default_transaction_read_only = off; BEGIN; @; COMMIT'])]
 	#[TestWith(['mysql', 'BEGIN; @; COMMIT;'])]
 	#[TestWith(['mysql', "SET @a = 'it\\'s; COMMIT'; START TRANSACTION; @; # ;\nCOMMIT; /*!40101 SET @a = 1 */;"])]
 	#[TestWith(['sqlite', 'BEGIN; @; COMMIT;'])]
@@ -80,7 +82,8 @@ final class ScriptTest extends TestCase
 	}
 
 	#[TestWith(['pgsql', 'BEGIN READ ONLY; SELECT 1; COMMIT'])]
-	#[TestWith(['pgsql', 'BEGIN; SET search_path = north; SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; COMMIT'])]
+	#[TestWith(['pgsql', 'BEGIN; @; DELETE FROM redislock_fences; COMMIT'])]
+	#[TestWith(['pgsql', 'BEGIN; @; SET search_path = north; SET SESSION AUTHORIZATION pg_monitor; COMMIT'])]
 	#[TestWith(['pgsql', 'CREATE SCHEMA north; CREATE FUNCTION north.f() RETURNS INT BEGIN ATOMIC SELECT 1; END'])]
 	#[TestWith(['pgsql', 'BEGIN; @; ROLLBACK; BEGIN; COMMIT'])]
 	#[TestWith(['mysql', 'CREATE PROCEDURE bump() BEGIN START TRANSACTION; @; COMMIT; END'])]
@@ -129,6 +132,18 @@ final class ScriptTest extends TestCase
 		$this->execute($script, $tryLock);
 		$this->assertSame([true, 1], [$isLocked, $this->value()]);
 		$this->assertRejectedAtItsStart($driver, $script);
+	}
+
+	public function testTheCheckInAScriptLeavesTheSchemaAsTheScriptHasSetIt(): void
+	{
+		$this->begin('pgsql');
+		$this->pdo->exec("CREATE SCHEMA north; CREATE TABLE north.paths (path TEXT);
+			CREATE FUNCTION north.note() RETURNS trigger LANGUAGE plpgsql AS
+				'BEGIN INSERT INTO paths VALUES (current_setting(''search_path'')); RETURN NULL; END';
+			CREATE CONSTRAINT TRIGGER note AFTER UPDATE ON writes INITIALLY DEFERRED
+				FOR EACH ROW EXECUTE FUNCTION north.note()");
+		$this->execute('BEGIN; @; SET search_path = north; COMMIT');
+		$this->assertSame(['north'], $this->pdo->query('SELECT path FROM paths')->fetchAll(PDO::FETCH_COLUMN));
 	}
 
 	public function testAScriptMayResetTheSchemaThatTheConnectionHadSet(): void

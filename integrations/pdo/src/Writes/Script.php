@@ -20,15 +20,15 @@ final class Script
 			| @@(?:tx|transaction)_(?:isolation|read_only) ) \s* :?= ~xs
 		REGEX;
 
-	/** The check cannot lock its row in a READ ONLY transaction, and a full rollback may have undone the claim. */
-	private const FORBIDS_CHECK = '/^(begin|start|set)\b.*read[\s_]+only\b|^(rollback|abort)\b(?!.*\bto\b)/s';
-
-	/** These may take the fence table away, as the reset of a demo database does. */
-	private const DROPS_SCHEMA = '/^(drop|alter)\s+(schema|database|owned)\b/';
-
-	/** PostgreSQL's statements that must come before the transaction's snapshot, which the check takes. */
-	private const NEEDS_NO_SNAPSHOT = '/^(begin|start)\b.*\b(isolation|deferrable|read)\b|^lock\b'
-		. '|^set\s+(session\s+|local\s+)?transaction(_isolation|_deferrable)?\b/s';
+	/**
+	 * After these, the check could reject the holder. It cannot lock its row in a READ ONLY transaction or as another
+	 * user, a full rollback may undo the claim, and the reset of a whole schema takes the fence table away.
+	 */
+	private const FORBIDS_CHECK = <<<'REGEX'
+		~ ^(?:begin|start|set) \b .* (?: read[\s_]+only \b (?!\s*(?:=|to)\s*(?:off|false)) | \bauthorization\b )
+		| ^(?:rollback|abort) \b (?!.*\bto\b)
+		| ^(?:drop|alter) \s+ (?:schema|database|owned) \b ~xs
+		REGEX;
 
 	public function __construct(private readonly Statement $statement, private readonly RawConnection $raw)
 	{
@@ -47,7 +47,7 @@ final class Script
 	}
 
 	/**
-	 * Returns the offset at which a check belongs to the script's own transaction, or null if there is no such place.
+	 * Returns the offset of the COMMIT before which the check belongs, or null if the check has no safe place.
 	 *
 	 * @param string $table the name of the fence table, which a dump may restore
 	 */
@@ -57,12 +57,16 @@ final class Script
 		if (!$script->mayCommit() || $script->isAmbiguous || $script->matches(self::FORBIDS_CHECK)) {
 			return null;
 		}
-		$mayChangeTable = $script->matches(self::DROPS_SCHEMA) || stripos($script->text->sql, $table) !== false;
-		if (!$mayChangeTable && !$script->hindersCheck()) {
-			return $this->lastCommit();
-		}
-		// Only check first on PostgreSQL. Elsewhere, a script that fails would keep the fence row locked.
-		return $this->raw->driver === 'pgsql' ? $this->firstQuery() : null;
+		// On PostgreSQL, the check can return to the previous schema for a moment.
+		$isHindered = $script->hindersCheck() && !($this->raw->driver === 'pgsql' && $script->changesSchema());
+		return $isHindered || stripos($script->text->sql, $table) !== false ? null : $this->lastCommit();
+	}
+
+	/** Whether it has more than ordinary writes. A function or a DO block can switch the schema without our seeing it. */
+	public function maySwitchSchema(): bool
+	{
+		return $this->statement->changesSchema()
+			|| $this->statement->matches('/^(?!(begin|start|commit|end|insert|update|delete)\b)/');
 	}
 
 	/** Many scripts set the value that the connection has already. Those can keep their transaction. */
@@ -89,20 +93,6 @@ final class Script
 				$place = $offset;
 			} elseif (preg_match('/\bend\b/', $keywords) !== 0) {
 				$place = null;
-			}
-		}
-		return $place;
-	}
-
-	/** PostgreSQL runs a text in one transaction until its first COMMIT, even the statements before a BEGIN. */
-	private function firstQuery(): ?int
-	{
-		$place = null;
-		foreach ($this->statement->text->statements() as $offset => $keywords) {
-			if (preg_match(self::NEEDS_NO_SNAPSHOT, $keywords) === 0) {
-				$place ??= $offset;
-			} elseif ($place !== null) {
-				return null;
 			}
 		}
 		return $place;
