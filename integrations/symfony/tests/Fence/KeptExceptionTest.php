@@ -82,6 +82,34 @@ final class KeptExceptionTest extends FenceTestCase
 		}
 	}
 
+	#[DataProviderExternal(Shop::class, 'drivers')]
+	public function testARejection(string $driver): void
+	{
+		$shop = $this->shop($driver, self::SETTINGS);
+		$write = static fn (Connection $db) => $db->executeStatement('UPDATE counters SET n = 1');
+		$calls = [
+			'exec' => $write,
+			'execute' => static fn (Connection $db) => $db->update('counters', ['n' => 1], ['id' => 1]),
+			'commit' => static fn (Connection $db) => $db->transactional($write),
+			'once' => static fn (Connection $db) => $shop->service('once')->run('id', static fn () => $write($db)),
+		];
+		$kept = [];
+		foreach ($calls as $name => $call) {
+			foreach (['claim', 'check'] as $step) {
+				$handler = function (Connection $db) use ($shop, $name, $call, $step, &$kept): void {
+					if ($step === 'check') {
+						$db->fetchOne('SELECT n FROM counters');
+					}
+					$shop->overtake("$name $step");
+					$kept["$name $step"] = $this->outlivesClose($db, $call);
+				};
+				$this->assertRefused(fn () => $shop->handle($handler, Shop::stamp("$name $step")));
+			}
+		}
+		$this->assertCount(8, $kept);
+		$this->assertSame([], array_filter($kept));
+	}
+
 	private static function beginAndLose(Connection $db): Connection
 	{
 		$db->beginTransaction();
