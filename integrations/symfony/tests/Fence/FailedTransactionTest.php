@@ -143,9 +143,6 @@ final class FailedTransactionTest extends FenceTestCase
 
 	public function testARefusedNativeDriverIsLeftWithoutATransaction(): void
 	{
-		if (!extension_loaded('sqlite3')) {
-			dl('sqlite3');
-		}
 		$shop = $this->shop('sqlite', [
 			'connections' => ['native' => ['driver' => 'sqlite3', 'path' => '%kernel.project_dir%/shop.sqlite']],
 			'redislock' => ['fence_connections' => ['native']],
