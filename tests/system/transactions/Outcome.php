@@ -58,8 +58,8 @@ final class Outcome
 	/** How many calls the worker has made on PDO since the job began. The successor can come before each. */
 	public int $moments = 0;
 
-	/** @var list<int> those calls that have sent a script */
-	public array $momentsOfScripts = [];
+	/** @var list<string> the first mark of each script that those calls have sent */
+	public array $scripts = [];
 
 	/** @var list<string> the committed marks after the program */
 	public array $marks;

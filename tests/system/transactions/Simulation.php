@@ -67,7 +67,7 @@ final class Simulation
 			$fenced->moments === 0 => [],
 			$everyMoment => range(0, $fenced->moments - 1),
 			// Also try directly before each script, where a check that was sent beforehand has just passed.
-			default => array_unique([crc32("$seed") % $fenced->moments, ...$fenced->momentsOfScripts]),
+			default => [crc32("$seed") % $fenced->moments, ...$fenced->scripts],
 		};
 		while ($broken === [] && $moments !== []) {
 			$late = $this->worker->overtaken($program, array_pop($moments), thenCleanUp: $seed % 4 === 0);

@@ -36,9 +36,10 @@ final class Worker
 
 	/**
 	 * @param list<Step> $program
-	 * @param int $moment from this call on PDO on, the successor tries to claim before each
+	 * @param int|string $moment from this call on PDO on, the successor tries to claim before each. A script is named
+	 *     by its first mark, because a new connection needs more calls before it
 	 */
-	public function overtaken(array $program, int $moment, bool $thenCleanUp): Outcome
+	public function overtaken(array $program, int|string $moment, bool $thenCleanUp): Outcome
 	{
 		$this->database->clear();
 		return $this->run('overtaken', $program, moment: $moment, thenCleanUp: $thenCleanUp);
@@ -56,21 +57,22 @@ final class Worker
 		array $program,
 		bool $usesRedisLock = true,
 		string $attempt = 'w',
-		int $moment = PHP_INT_MAX,
+		int|string $moment = PHP_INT_MAX,
 		bool $thenCleanUp = false,
 	): Outcome {
 		$this->trace->add("== $title");
 		$outcome = new Outcome();
 		$previous = '';
-		WatchedPdo::$watcher = function (string $sql) use ($outcome, $moment, $thenCleanUp, &$previous): void {
+		WatchedPdo::$watcher = function (string $sql) use ($outcome, &$moment, $thenCleanUp, &$previous): void {
 			$this->database->awaitClosed();
 			$now = $outcome->hasBegun ? $outcome->moments++ : -1;
-			if ($now >= 0 && preg_match('/INTO marks.*;/', $sql) === 1) {
-				$outcome->momentsOfScripts[] = $now;
+			if ($now >= 0 && preg_match("/INTO marks VALUES \('(\w+)'.*;/", $sql, $match) === 1) {
+				$outcome->scripts[] = $match[1];
+				$moment = $moment === $match[1] ? $now : $moment;
 			}
 			// A successor that had to wait tries again wherever the rows may have become free.
 			$mayBeFree = preg_match('/commit|rollback|DO 0/i', $previous . $sql) === 1;
-			$isDue = $now === $moment || ($now > $moment && $mayBeFree);
+			$isDue = is_int($moment) && ($now === $moment || ($now > $moment && $mayBeFree));
 			if ($isDue && $outcome->atClaim === null && $this->database->overtake($thenCleanUp)) {
 				$outcome->atClaim = $this->database->committed();
 				$outcome->afterClaim = $sql;
