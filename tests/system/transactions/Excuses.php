@@ -12,6 +12,8 @@ final class Excuses
 {
 	private const LOST_COUNT = '/SAVEPOINT \w+ does not exist|(no|already an) active transaction/i';
 
+	private const LOST_CONNECTION = '/gone away|Lost connection|was killed|terminating connection|server closed/';
+
 	/** Inside the last transaction. */
 	public bool $hasSwitchedSchema = false;
 
@@ -64,11 +66,14 @@ final class Excuses
 		}
 	}
 
-	/** The end of a job may be the first to notice that its caller's transaction has lost its connection. */
-	public function jobFailed(Throwable $problem): void
+	/**
+	 * Call this if a job or once() has failed inside its caller's transaction. Its end may be the first to notice a
+	 * lost connection, because it can send a query where the control sends none.
+	 */
+	public function failedInTransaction(Throwable $problem): void
 	{
-		$isLost = $problem instanceof PDOException && str_contains($problem->getMessage(), 'gone away');
-		if ($isLost && $this->usesRedisLock && $this->outcome->isInCallersTransaction && $this->outcome->wasKilled) {
+		$isLost = $problem instanceof PDOException && preg_match(self::LOST_CONNECTION, $problem->getMessage()) === 1;
+		if ($isLost && $this->usesRedisLock && $this->outcome->wasKilled) {
 			$this->outcome->seenBeforeExcuse = min($this->outcome->seenBeforeExcuse, count($this->outcome->seen));
 		}
 	}

@@ -156,7 +156,9 @@ final class Execution
 			$this->frontend->job(fn () => $this->excuses->noting($body), $this->usesRedisLock);
 		} catch (Throwable $problem) {
 			$this->outcome->hasSucceeded = false;
-			$this->excuses->jobFailed($problem);
+			if ($this->transactions->isOpen()) {
+				$this->excuses->failedInTransaction($problem);
+			}
 			throw $problem;
 		}
 	}

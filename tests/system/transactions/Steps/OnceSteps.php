@@ -48,6 +48,9 @@ final class OnceSteps
 			if ($this->transactions->isOpen() && ($call->isMisused || $problem instanceof NotInTransactionException)) {
 				$this->transactions->mustRollBack = true;
 			}
+			if ($this->transactions->isOpen()) {
+				$this->excuses->failedInTransaction($problem);
+			}
 			throw $problem;
 		} finally {
 			array_pop($this->transactions->running);

@@ -85,7 +85,19 @@ final class TransactionSteps
 	public function fencedTransaction(Closure $body): void
 	{
 		$this->outcome->mayHaveLockedFence = true;
-		$this->transaction(fn () => $this->frontend->fencedTransaction($body));
+		$hasBegun = false;
+		$callback = static function () use ($body, &$hasBegun): void {
+			$hasBegun = true;
+			$body();
+		};
+		try {
+			$this->transaction(fn () => $this->frontend->fencedTransaction($callback));
+		} catch (Throwable $problem) {
+			if (!$hasBegun && str_contains($problem->getMessage(), '[25006]')) {
+				$this->excuses->add(Excuse::NoClaim);
+			}
+			throw $problem;
+		}
 	}
 
 	public function readOnly(Closure $body): void
