@@ -12,7 +12,7 @@ final class Excuses
 {
 	private const LOST_COUNT = '/SAVEPOINT \w+ does not exist|(no|already an) active transaction/i';
 
-	private const LOST_CONNECTION = '/gone away|Lost connection|was killed|terminating connection|server closed/';
+	public const LOST_CONNECTION = '/gone away|Lost connection|was killed|terminating connection|server closed/';
 
 	/** Inside the last transaction. */
 	public bool $hasSwitchedSchema = false;

@@ -39,7 +39,7 @@ final class Observations
 		$seen['level'] = $this->frontend->level();
 		if (in_array($step->kind, self::STATEMENTS, true)) {
 			$errorInfo = $this->frontend->errorInfo();
-			$isIgnored = $this->mayBeOfBusyClaim($step, $errorInfo[2] ?? '');
+			$isIgnored = $this->mayBeOfFailedClaim($step, $errorInfo[2] ?? '');
 			$seen['errorInfo'] = $isIgnored ? '00000' : self::codes($errorInfo);
 		}
 		if ($hasInserted) {
@@ -51,9 +51,12 @@ final class Observations
 		$this->trace->add("= $line");
 	}
 
-	/** If SQLite is locked when a job claims, errorInfo() describes the claim, or the rollback after it. */
-	private function mayBeOfBusyClaim(Step $step, string $message): bool
+	/** If a claim fails in the place of a statement, errorInfo() describes the claim, or the rollback after it. */
+	private function mayBeOfFailedClaim(Step $step, string $message): bool
 	{
+		if ($this->outcome->wasKilled && preg_match(Excuses::LOST_CONNECTION, $message) === 1) {
+			return true;
+		}
 		return $step->kind === 'lockTimeout' && match ($message) {
 			'cannot rollback - no transaction is active' => true,
 			'database is locked' => $this->outcome->isInCallersTransaction,
