@@ -54,7 +54,11 @@ final class Script
 	public function placeOfCheck(string $table): ?int
 	{
 		$script = $this->statement;
-		if (!$script->mayCommit() || $script->isAmbiguous || $script->matches(self::FORBIDS_CHECK)) {
+		if (!$script->mayCommit() || $script->matches(self::FORBIDS_CHECK)) {
+			return null;
+		}
+		// Never risk putting the check into a literal. Most dumps set an SQL mode that leaves their literals alone.
+		if ($script->isAmbiguous && !$script->text->keepsEscapes()) {
 			return null;
 		}
 		// On PostgreSQL, the check can return to the previous schema for a moment.

@@ -37,10 +37,15 @@ final class SqlText
 	/** The only words that Statement looks for in the middle of an INSERT, UPDATE, DELETE or REPLACE. */
 	private const NOTABLE = '(?i: returning | row_count | warning_count | error_count )';
 
+	/** An SQL mode that may turn MySQL's escapes off. A plain list of other modes does not, nor does a saved mode. */
+	private const MAY_END_ESCAPES = <<<'REGEX'
+		~ no_backslash_escapes | \bsql_mode \s* :?= \s*+ (?! (['"]) [\w,]*+ \1 | @\w*sql_mode\b ) ~xi
+		REGEX;
+
 	private readonly string $notKeywords;
 
 	/** @param bool $hasEscapes whether a backslash escapes in a literal */
-	public function __construct(public readonly string $sql, string $driver, bool $hasEscapes)
+	public function __construct(public readonly string $sql, string $driver, private readonly bool $hasEscapes)
 	{
 		$this->notKeywords = str_replace('ESCAPE', $hasEscapes ? '\\\\.' : '\\\\', self::NOT_KEYWORDS[$driver]);
 	}
@@ -77,6 +82,14 @@ final class SqlText
 	public function hasEscapedDoubleQuote(): bool
 	{
 		return $this->find('"[^"]*+(?<=\\\\)"', 0) < strlen($this->sql);
+	}
+
+	/** On MySQL: whether a backslash escapes in every literal, whichever SQL modes the text sets. */
+	public function keepsEscapes(): bool
+	{
+		return $this->hasEscapes
+			&& !$this->hasEscapedDoubleQuote()
+			&& preg_match(self::MAY_END_ESCAPES, $this->sql) === 0;
 	}
 
 	/** Returns the offset of the next match that begins outside of comments and literals, or else the text's length. */
