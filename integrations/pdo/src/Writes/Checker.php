@@ -91,7 +91,8 @@ final class Checker
 				$result = $run($checked);
 			} catch (Throwable $problem) {
 				// DBAL wraps the error of PDO.
-				$this->endRejectedScript($problem instanceof PDOException ? $problem : $problem->getPrevious(), $claims);
+				$error = $problem instanceof PDOException ? $problem : $problem->getPrevious();
+				$this->endRejectedScript($error, $claims);
 				throw $problem;
 			}
 			if ($result === false) {
