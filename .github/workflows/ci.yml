@@ -21,9 +21,7 @@ jobs:
         # `scripts/test --group tree` checks that these lines have each group of .ci/run exactly once.
         include:
           - groups: timed docs tree ops harness polyfill simulation
-          # The coverage is that of unit and asan, and phpt leaves out the tests that asan makes redundant.
-          - groups: phpt unit asan coverage
-          - groups: matrix:debian-13
+          - groups: phpt unit
           - groups: integrations
           - groups: releases
           - groups: lint

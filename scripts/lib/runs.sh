@@ -2,10 +2,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154,SC2034 # the options, $root and $work are those of scripts/test
 
-# Each change is tested on this part of scripts/matrix. The others run at night, because they take long, and because
-# Debian unstable can fail for reasons that have nothing to do with the change.
-CHANGE_PLATFORM=debian-13
-
 # groups_of change|nightly: prints the groups of that run, a line each.
 groups_of() {
 	local name level
@@ -13,11 +9,8 @@ groups_of() {
 		level=${group_level[$name]/default/change}
 		if [ "$level" = "$1" ]; then echo "$name"; fi
 	done
-	if [ "$1" = change ]; then
-		echo "matrix:$CHANGE_PLATFORM"
-	else
-		"$root/scripts/matrix" --list | sed "/^$CHANGE_PLATFORM\$/d; s/^/matrix:/"
-	fi
+	# Other platforms take long, and Debian unstable can fail for reasons that have nothing to do with a change.
+	if [ "$1" = nightly ]; then "$root/scripts/matrix" --list | sed 's/^/matrix:/'; fi
 }
 
 # select_run change|nightly: sets the options of scripts/test.
