@@ -25,11 +25,11 @@ final class Programs
 	{
 		$programs = self::statements() + self::transactions() + self::results() + self::lookalikes($driver);
 		if ($driver !== 'mysql') {
-			$programs['UPDATE with RETURNING'] = self::after(fn ($db) => $db->rows(self::UPDATE . ' RETURNING id'));
+			$programs['UPDATE with RETURNING'] = self::returning(self::UPDATE . ' RETURNING id', $driver);
 		}
 		if ($driver !== 'mysql' || str_contains($version, 'MariaDB')) {
 			$sql = 'DELETE FROM items WHERE id > 1 RETURNING id';
-			$programs['DELETE with RETURNING'] = self::after(fn ($db) => $db->rows($sql));
+			$programs['DELETE with RETURNING'] = self::returning($sql, $driver);
 		}
 		return $programs + match ($driver) {
 			'pgsql' => self::ofPostgreSql(),
@@ -52,6 +52,18 @@ final class Programs
 			$pause();
 			return [$before, $write($db), $db->rows(self::READ)];
 		};
+	}
+
+	private static function returning(string $sql, string $driver): Closure
+	{
+		return self::after(static function (Application $db) use ($sql, $driver): array {
+			$rows = $db->rows($sql);
+			if ($driver === 'pgsql') {
+				// Sort the rows, because PostgreSQL returns them by their places on the disk, which it reuses.
+				sort($rows);
+			}
+			return $rows;
+		});
 	}
 
 	private static function statements(): array
