@@ -55,7 +55,8 @@ final class MySql extends Database
 	{
 		// The victim is the transaction that has changed fewer rows.
 		$this->waiter->query('BEGIN');
-		$this->waiter->query('UPDATE counters SET n = n + 1 WHERE id >= 4');
+		// Force the index, because MySQL scans a table that has no statistics yet, and would wait for the counter 1.
+		$this->waiter->query('UPDATE counters FORCE INDEX (PRIMARY) SET n = n + 1 WHERE id >= 4');
 		$this->waiter->query('UPDATE counters SET n = n + 1 WHERE id = 2');
 		$this->waiter->query('UPDATE counters SET n = n + 1 WHERE id = 1', MYSQLI_ASYNC);
 		self::await(fn (): bool => $this->hasAnswer() || $this->somebodyWaits(), 'the rival');
