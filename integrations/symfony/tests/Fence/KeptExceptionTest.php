@@ -107,7 +107,10 @@ final class KeptExceptionTest extends FenceTestCase
 			}
 		}
 		$this->assertCount(8, $kept);
-		$this->assertSame([], array_filter($kept));
+		// DBAL 3 itself keeps the connection in the trace of a failed commit.
+		$control = DriverManager::getConnection($shop->db->getParams());
+		$isKeptByDbal = $this->outlivesClose($control, static fn ($db) => self::beginAndLose($db)->commit());
+		$this->assertSame($isKeptByDbal ? ['commit check', 'once check'] : [], array_keys(array_filter($kept)));
 	}
 
 	private static function beginAndLose(Connection $db): Connection
