@@ -9,28 +9,41 @@ redislock
 require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
 
-$queue = new Queue(['maxclients' => '3']);
-$holder = $queue->server->client(prefix())->lock('job', 600.0);
-$holder->acquire();
-$waiter = $queue->waiter('waiter', 0.6, client: ['connectTimeout' => 30.0, 'timeout' => 30.0]);
-wait_until(fn () => $queue->redis->info('clients')['connected_clients'] === '3', 'the server is full');
+/** Returns what the waiter says, or null if the pauses have missed so that the stranger took the waiter's slot. */
+function wait_on_slow_server(): ?array
+{
+	$queue = new Queue(['maxclients' => '3']);
+	$holder = $queue->server->client(prefix())->lock('job', 600.0);
+	$holder->acquire();
+	$waiter = $queue->waiter('waiter', 0.6, client: ['connectTimeout' => 30.0, 'timeout' => 30.0]);
+	wait_until(fn () => $queue->redis->info('clients')['connected_clients'] === '3', 'the server is full');
 
-// The pauses aim at the race, and the result must be the same if they miss it. The last try connects to a stopped
-// server. The server refuses that connection, and is stopped again before the waiter closes its first one.
-usleep(300_000);
-$queue->server->signal('STOP');
-usleep(400_000);
-$waiter->signal('STOP');
-$queue->server->signal('CONT');
-$queue->redis->must('PING');
-$queue->server->signal('STOP');
-// With a connection pending, the server accepts new ones before it reads the close.
-$stranger = $queue->server->connect();
-$waiter->signal('CONT');
-usleep(200_000);
-$queue->server->signal('CONT');
+	// The pauses aim at the race. The last try connects to a stopped server. The server refuses that connection, and is
+	// stopped again before the waiter closes its first one.
+	usleep(300_000);
+	$queue->server->signal('STOP');
+	usleep(400_000);
+	$waiter->signal('STOP');
+	$queue->server->signal('CONT');
+	$queue->redis->must('PING');
+	$queue->server->signal('STOP');
+	// With a connection pending, the server accepts new ones before it reads the close.
+	$stranger = $queue->server->connect();
+	$waiter->signal('CONT');
+	usleep(200_000);
+	$queue->server->signal('CONT');
 
-same(['fence' => null, 'released' => null], array_diff_key($waiter->hear(), ['waited' => 0]), 'null, and no exception');
+	$said = $waiter->hear();
+	try {
+		return $stranger->command('PING') === 'PONG' ? null : $said;
+	} catch (RuntimeException) {
+		// The server has closed the connection that it refused.
+		return $said;
+	}
+}
+
+$said = wait_until(wait_on_slow_server(...), 'the server has refused the stranger');
+same(['fence' => null, 'released' => null], array_diff_key($said, ['waited' => 0]), 'null, and no exception');
 done();
 --EXPECT--
 1 checks passed
