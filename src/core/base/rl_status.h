@@ -53,6 +53,9 @@ rl_status rl_error_set_reply(rl_error *error, const char *where, const char *tex
 /* A copy of a message, which the caller frees. NULL: the text is NULL, or there is no memory. */
 char *rl_error_copy_text(const char *text);
 
+/* As strerror(), for the error of a socket. */
+const char *rl_error_socket_text(int number);
+
 /* True for the error of a server that has no room for one more client. */
 bool rl_error_is_full(const rl_error *error);
 

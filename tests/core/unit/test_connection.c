@@ -860,7 +860,7 @@ static void writing_to_a_closed_connection_raises_no_signal(void **state)
 	for (int i = 0; i < 3; i++) {
 		send_plain(f->connection, "X");
 	}
-	expect_failure(f->connection, RL_CONNECTION, "unix://");
+	expect_failure(f->connection, RL_CONNECTION, "the server closed the connection");
 	sigaction(SIGPIPE, &before, NULL);
 }
 
@@ -921,7 +921,7 @@ static void over_tcp_a_reset(void **state)
 	send_plain(f->connection, "X");
 	peer_reset(f->server);
 	f->server = -1;
-	expect_failure(f->connection, RL_CONNECTION, "reset");
+	expect_failure(f->connection, RL_CONNECTION, "the connection was reset");
 }
 
 /* Nothing listens on some of the addresses of a name: the next one is tried. */

@@ -175,7 +175,7 @@ static void test_no_sigpipe_in_the_handshake(void **state)
 	assert_int_equal(rl_tls_handshake(f->tls), RL_TLS_FAILED);
 	assert_int_equal(broken_pipes, 0);
 	assert_true(rl_tls_explain(f->tls, what, sizeof(what)));
-	assert_contains(what, "Broken pipe");
+	assert_contains(what, "the server closed the connection");
 }
 
 /* The application uses OpenSSL too, and may have left an error in the queue of the thread. */

@@ -32,7 +32,7 @@ return [
 		'default' => ['database' => 0] + $server,
 		'cache' => ['database' => 1] + $server,
 		'queue' => ['database' => 2] + $server,
-		'dead' => ['host' => '127.0.0.1', 'port' => 1] + $server,
+		'dead' => ['host' => '127.0.0.1', 'port' => env('TEST_DEAD_PORT', 1)] + $server,
 		// How the test and its jobs talk to each other.
 		'test' => ['database' => 3, 'prefix' => '', 'read_timeout' => 60, 'read_write_timeout' => 60] + $server,
 	],
