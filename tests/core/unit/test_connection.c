@@ -394,7 +394,7 @@ static void a_server_that_says_why_it_closes(void **state)
 	assert_slice_equal(rl_reply_text(reply, &reply->root), "ERR max number of clients reached");
 	assert_false(rl_connection_is_usable(f->connection));
 	send_plain(f->connection, "PING");
-	expect_failure(f->connection, RL_CONNECTION, "pipe");
+	expect_failure(f->connection, RL_CONNECTION, "the server closed the connection");
 }
 
 /* It cannot be the answer to a command that never left. */
@@ -406,7 +406,7 @@ static void a_server_that_says_something_else_as_it_closes(void **state)
 	peer_send(f->server, ":1\r\n");
 	close_server(f);
 	send_plain(f->connection, "PING");
-	expect_failure(f->connection, RL_CONNECTION, "pipe");
+	expect_failure(f->connection, RL_CONNECTION, "the server closed the connection");
 }
 
 static void a_server_that_closes_instead_of_answering(void **state)
