@@ -28,16 +28,6 @@ config([
 	'redislock.store' => 'locks',
 	'queue.failed.driver' => 'null',
 ]);
-if (getenv('TEST_RELEASE')) {
-	// Up to 1.6.0, the extension reported a killed Redis in words that make Laravel end the worker.
-	Event::listen(static function (JobExceptionOccurred $event): void {
-		$pattern = '~(redis://\S+ )(Connection reset by peer|Broken pipe)~';
-		$message = preg_replace($pattern, '$1the connection was reset', $event->exception->getMessage());
-		if ($event->exception instanceof Exception) {
-			(new ReflectionProperty(Exception::class, 'message'))->setValue($event->exception, $message);
-		}
-	});
-}
 if ($argc > 1) {
 	exit($app->handleCommand(new ArgvInput()));
 }
