@@ -58,12 +58,19 @@ runs_call_every_package() (
 
 # For the checks of the tree: the jobs of each workflow have each group of its script once, and a release needs both.
 workflows_cover_the_runs() {
-	local pair workflow script release=$root/.github/workflows/release.yml
-	for pair in ci:run nightly:nightly; do
+	local pair workflow script job nightly='uses: ./.github/workflows/nightly-groups.yml'
+	for pair in ci:run nightly-groups:nightly; do
 		workflow=${pair%:*}.yml script=.ci/${pair#*:}
 		differences "in no job of $workflow" "repeated in $workflow, or not part of $script" <("$root/$script" --list) \
 			<(sed -n 's/^ *- groups: //p' "$root/.github/workflows/$workflow" | xargs -n 1)
 	done
-	grep -qF 'command: [.ci/run, .ci/nightly]' "$release" || echo "release.yml does not run both scripts"
-	grep -A 2 '^  release:' "$release" | grep -qE 'needs: .*\btests\b' || echo "the release does not wait for the tests"
+	job_has nightly.yml groups "$nightly" || echo "nightly.yml does not run .ci/nightly"
+	job_has release.yml nightly "$nightly" || echo "release.yml does not run .ci/nightly"
+	job_has release.yml tests 'command: .ci/run' || echo "release.yml does not run .ci/run"
+	for job in tests nightly; do
+		job_has release.yml release "needs: .*\b$job\b.*" || echo "the release does not wait for the job $job"
+	done
 }
+
+# job_has WORKFLOW JOB PATTERN: whether a whole line of that job matches, apart from its indentation.
+job_has() { grep -qxE " *$3" <(sed -n "/^  $2:/,/^  [a-z]/p" "$root/.github/workflows/$1"); }
