@@ -27,9 +27,10 @@ final class Bank extends Fleet
 		private readonly int $accountCount = 3,
 		int $workers = 4,
 		array $address = [],
+		bool $sharesConnection = false,
 	) {
 		$environment = ['TEST_STOCK' => (string) (int) $isStock, 'TEST_FAULTS' => (string) (int) $hasFaults];
-		parent::__construct($framework, $kind, 'worker.php', $workers, $environment, $address);
+		parent::__construct($framework, $kind, 'worker.php', $workers, $environment, $address, $sharesConnection);
 		$rows = implode(', ', array_map(static fn (int $id) => "($id, 0)", range(1, $accountCount)));
 		$this->database->pdo->exec('CREATE TABLE accounts (id INT PRIMARY KEY, cents INT NOT NULL)');
 		$this->database->pdo->exec('CREATE TABLE audit (id VARCHAR(32) PRIMARY KEY, number INT NOT NULL)');
@@ -48,7 +49,10 @@ final class Bank extends Fleet
 		return $numbers;
 	}
 
-	/** @param string $form "once"; "transaction" is the same without once(); the others need $isStock */
+	/**
+	 * @param string $form "once"; "transaction" is the same without once(), and "limited" has a rate limiter before its
+	 *     lock; the others need $isStock
+	 */
 	public function dispatch(array $numbers, string $form, string $lock = 'account'): void
 	{
 		$withdrawal = fn (int $number) => [$number, $account = $this->accounts[$number], "$lock:$account", $form];

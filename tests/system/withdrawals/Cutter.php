@@ -81,6 +81,28 @@ final class Cutter
 		return $count;
 	}
 
+	/** Names a packet by its statement, so that the same round trip of another job has the same name. */
+	public function describe(int $index): string
+	{
+		$statement = 'nothing';
+		$names = [];
+		foreach (array_slice($this->packets, 0, $index + 1) as $packet) {
+			$type = $packet[$this->database->driver === 'mysql' ? 4 : 0];
+			// Leave out the name of a prepared statement, and numbers that differ from job to job.
+			$text = preg_replace(['/pdo_stmt_\w+\0|\0.*/s', '/\d+/'], ['', 'N'], substr($packet, 5));
+			if ($type === 'P' || $type === "\x16") {
+				$statement = $text;
+			}
+			$names[] = match ($type) {
+				'P', "\x16" => "PREPARE of $statement",
+				'B', "\x17" => "EXECUTE of $statement",
+				'C', "\x19" => "CLOSE of $statement",
+				default => trim($text) . " after $statement",
+			};
+		}
+		return sprintf('%s (#%d)', $names[$index], array_count_values($names)[$names[$index]]);
+	}
+
 	/** @return bool whether the connection lasts */
 	private function forward($worker, $server): bool
 	{

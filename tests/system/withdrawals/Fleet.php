@@ -18,7 +18,8 @@ require_once __DIR__ . '/Cutter.php';
 
 /**
  * A database, a queue and its workers, for either framework. A worker polls the queue only when it is told to; see
- * Teller. The queue is apart from the data and the locks: Laravel's in Redis, and Messenger's in PostgreSQL.
+ * Teller. By default, the queue is apart from the data and the locks: Laravel's in Redis, and Messenger's in
+ * PostgreSQL.
  */
 abstract class Fleet
 {
@@ -47,6 +48,7 @@ abstract class Fleet
 	 * @param string $program the workers' file in the folder of the framework
 	 * @param array<string, string> $environment for all workers
 	 * @param array<string, mixed> $address replaces the workers' settings for the database
+	 * @param bool $sharesConnection the queue uses the connection of the data; only for Laravel
 	 */
 	public function __construct(
 		protected readonly string $framework,
@@ -55,12 +57,21 @@ abstract class Fleet
 		int $workers,
 		private readonly array $environment = [],
 		private readonly array $address = [],
+		private readonly bool $sharesConnection = false,
 	) {
 		$this->recorded = new WeakMap();
 		$this->database = new CounterDatabase($kind);
 		$this->cutter = $kind === 'sqlite' ? null : new Cutter($this->database);
 		$this->locks = RedisServer::start(tcp: true);
-		$this->queue = $framework === 'laravel' ? RedisServer::start(tcp: true) : new CounterDatabase('pgsql');
+		$this->queue = match (true) {
+			$sharesConnection => $this->database,
+			$framework === 'laravel' => RedisServer::start(tcp: true),
+			default => new CounterDatabase('pgsql'),
+		};
+		if ($sharesConnection) {
+			$this->database->pdo->exec('CREATE TABLE jobs (id SERIAL PRIMARY KEY, queue VARCHAR(255), payload TEXT, '
+				. 'attempts INT, reserved_at BIGINT, available_at BIGINT, created_at BIGINT)');
+		}
 		mkdir($this->breakpoints = getenv('REDISLOCK_DATABASE_FOLDER') . '/' . bin2hex(random_bytes(4)));
 		// Alone, because the first process fills the framework's caches.
 		$this->dispatcher = $this->startWorker();
@@ -71,7 +82,7 @@ abstract class Fleet
 	{
 		$command = [...explode("\n", trim(getenv('TEST_PHP'))), __DIR__ . "/$this->framework/$this->program"];
 		$queue = $this->queue instanceof RedisServer ? $this->queue->port : $this->queue->settings();
-		$environment += $this->environment;
+		$environment += $this->environment + ['TEST_SHARES_CONNECTION' => (string) (int) $this->sharesConnection];
 		$environment += ['TEST_QUEUE' => json_encode($queue), 'TEST_BREAKPOINTS' => $this->breakpoints];
 		// Only this timeout shows that a worker has waited for SQLite; see isBlocked().
 		$options = $this->database->driver === 'sqlite' ? ['options' => [PDO::ATTR_TIMEOUT => 1]] : [];
@@ -165,6 +176,11 @@ abstract class Fleet
 	/** Ends the reservation or the delay of the jobs that contain this id, or of all, as the passing of time would. */
 	public function redeliver(string $id = ''): void
 	{
+		if ($this->sharesConnection) {
+			$due = 'reserved_at = NULL, available_at = 0';
+			$this->database->pdo->exec("UPDATE jobs SET $due WHERE payload LIKE '%$id%'");
+			return;
+		}
 		if ($this->queue instanceof CounterDatabase) {
 			$due = "delivered_at = NULL, available_at = '2000-01-01'";
 			$this->queue->pdo->exec("UPDATE messenger_messages SET $due WHERE body LIKE '%$id%'");
@@ -183,8 +199,9 @@ abstract class Fleet
 	public function size(): int
 	{
 		$keys = ['queues:default', 'queues:default:reserved', 'queues:default:delayed'];
+		$table = $this->sharesConnection ? 'jobs' : 'messenger_messages';
 		return $this->queue instanceof CounterDatabase
-			? $this->queue->pdo->query('SELECT COUNT(*) FROM messenger_messages')->fetchColumn()
+			? $this->queue->pdo->query("SELECT COUNT(*) FROM $table")->fetchColumn()
 			: $this->queue->connect()->must('EXISTS', ...$keys);
 	}
 

@@ -7,6 +7,7 @@ namespace RedisLock\Tests\Withdrawals;
 
 require __DIR__ . '/faults.php';
 require __DIR__ . '/invoices.php';
+require __DIR__ . '/queue_cuts.php';
 
 [$frameworks, $parts, $database] = [explode(' ', $argv[2]), explode(' ', $argv[3]), $argv[4]];
 $scenarios = [
@@ -28,6 +29,9 @@ $report = static function (bool $holds, string $line) use (&$hasFailed): void {
 foreach ($frameworks as $framework) {
 	if ($database === 'pgsql' && in_array('invoices', $parts, true)) {
 		invoices($framework, $report);
+	}
+	if ($framework === 'laravel' && in_array($database, ['pgsql', 'mariadb'], true) && in_array('cuts', $parts, true)) {
+		queue_cuts($database, $report);
 	}
 	if ($parts === ['invoices']) {
 		continue;

@@ -9,6 +9,7 @@ use Closure;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Foundation\Queue\Queueable;
+use Illuminate\Queue\Middleware\RateLimited;
 use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
@@ -39,6 +40,15 @@ final class Withdraw implements ShouldQueue
 
 	public function middleware(): array
 	{
+		if (getenv('TEST_SHARES_CONNECTION')) {
+			// The delays are long, so that only the test or a holder brings a job back.
+			$fenced = fn () => Fenced::writes($this->lock)->releaseAfter(3600, 3600);
+			return match ($this->form) {
+				'once' => [$fenced()],
+				'limited' => [new RateLimited('bank'), $fenced()->waitFor(0)],
+				'byHand' => [new RateLimited('bank'), new WithoutOverlapping($this->lock, 3600, 3600)],
+			};
+		}
 		if ($this->form === 'rowLock') {
 			return [];
 		}
@@ -53,13 +63,18 @@ final class Withdraw implements ShouldQueue
 	public function handle(): void
 	{
 		Teller::reach('locked', $this->number);
-		Teller::finish($this->number, match ($this->form) {
-			'once' => Fenced::once($this->id, $this->withdraw(...)),
+		$hasRun = match ($this->form) {
+			'once', 'limited' => Fenced::once($this->id, $this->withdraw(...)),
 			'transaction' => DB::transaction($this->withdraw(...)),
 			'stock' => $this->withdraw(),
 			'byHand' => $this->withdrawUnlessDone(fn () => $this->account->refresh()),
 			'rowLock' => $this->withdrawUnlessDone(fn () => Account::lockForUpdate()->find($this->account->id)),
-		} ?? true);
+		};
+		if (getenv('TEST_SHARES_CONNECTION')) {
+			// A write outside a transaction, which the fence wraps in one that Laravel does not know of.
+			DB::table('counters')->where('id', 1)->update(['n' => $this->number]);
+		}
+		Teller::finish($this->number, $hasRun ?? true);
 	}
 
 	/** What a team writes without once(). */
