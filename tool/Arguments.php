@@ -10,14 +10,22 @@ final class Arguments
 	private array $options = [];
 	/** @var list<string> */
 	private array $words = [];
+	/** @var array<string, string> by option, such as "-s" for "servers" */
+	private array $spellings = [];
 
 	/**
 	 * @param list<string> $line what follows the name of the command
 	 * @param list<Option> $known
-	 * @param bool $stop options end after the first word: what follows belongs to somebody else
+	 * @param bool $stop options end after the first word: what follows belongs to somebody else. As in flock(1),
+	 *     short options can then be combined
+	 * @param array<string, string> $alternatives what to write instead of an unknown option
 	 */
-	public function __construct(array $line, private readonly array $known, bool $stop = false)
-	{
+	public function __construct(
+		array $line,
+		private readonly array $known,
+		bool $stop = false,
+		private readonly array $alternatives = [],
+	) {
 		while ($line !== []) {
 			$word = array_shift($line);
 			if ($word === '--') {
@@ -27,14 +35,13 @@ final class Arguments
 			if (str_starts_with($word, '--')) {
 				[$name, $value] = explode('=', substr($word, 2), 2) + [1 => null];
 				$this->add(
-					$this->find($name, false) ?? throw new UsageError("unknown option --$name"),
+					$this->find($name, false) ?? throw $this->unknown("--$name"),
 					"--$name",
 					$value,
 					$line,
 				);
 			} elseif (strlen($word) > 1 && $word[0] === '-' && !is_numeric($word)) {
-				$option = $this->find($word[1], true) ?? throw new UsageError("unknown option -$word[1]");
-				$this->add($option, "-$word[1]", strlen($word) > 2 ? substr($word, 2) : null, $line);
+				$this->addShort(substr($word, 1), $line, combine: $stop);
 			} else {
 				$this->words[] = $word;
 				if ($stop && count($this->words) > 1) {
@@ -53,6 +60,12 @@ final class Arguments
 	public function value(string $name): ?string
 	{
 		return $this->options[$name][0] ?? null;
+	}
+
+	/** How the option was written, with its dashes. */
+	public function spelling(string $name): ?string
+	{
+		return $this->spellings[$name] ?? null;
 	}
 
 	/** @return list<string> */
@@ -114,6 +127,12 @@ final class Arguments
 		return (int) $text;
 	}
 
+	private function unknown(string $given): UsageError
+	{
+		$advice = isset($this->alternatives[$given]) ? ". {$this->alternatives[$given]}" : '';
+		return new UsageError("unknown option $given$advice");
+	}
+
 	private function find(string $name, bool $short): ?Option
 	{
 		foreach ($this->known as $option) {
@@ -122,6 +141,19 @@ final class Arguments
 			}
 		}
 		return null;
+	}
+
+	/** @param list<string> $line what follows, from which the value may come */
+	private function addShort(string $letters, array &$line, bool $combine): void
+	{
+		$option = $this->find($letters[0], true) ?? throw $this->unknown("-$letters[0]");
+		$rest = strlen($letters) > 1 ? substr($letters, 1) : null;
+		if ($combine && $option->value === null && $rest !== null && preg_match('/^[a-z]/i', $rest)) {
+			$this->add($option, "-$letters[0]", null, $line);
+			$this->addShort($rest, $line, $combine);
+		} else {
+			$this->add($option, "-$letters[0]", $rest, $line);
+		}
 	}
 
 	/** @param list<string> $line what follows, from which the value may come */
@@ -136,5 +168,6 @@ final class Arguments
 			throw new UsageError("$given can only be used once");
 		}
 		$this->options[$option->name][] = $value ?? '';
+		$this->spellings[$option->name] = $given;
 	}
 }

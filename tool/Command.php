@@ -23,6 +23,18 @@ abstract class Command
 		return [];
 	}
 
+	/** @return array<string, string> what to write instead of an option that it lacks, by option with its dashes */
+	public function alternatives(): array
+	{
+		return [];
+	}
+
+	/** What to append to an error, if the command line is valid but may not mean what its author intended. */
+	public function hint(Arguments $arguments): string
+	{
+		return '';
+	}
+
 	/** What its exit status means, where that is not as in ExitCode::common(). @return array<int, string> */
 	public function exitCodes(): array
 	{

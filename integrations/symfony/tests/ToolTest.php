@@ -71,6 +71,13 @@ final class ToolTest extends TestCase
 		$lock->release();
 	}
 
+	public function testRunAcceptsTheOptionsOfFlockAlthoughTheConsoleHasItsOwnN(): void
+	{
+		foreach (['-n', '-xn'] as $options) {
+			$this->assertSame("ran\n", $this->app->console('redislock', 'run', $options, 'cron', 'echo', 'ran'));
+		}
+	}
+
 	public function testHelpDescribesTheCommandThatWasNamed(): void
 	{
 		$this->assertStringContainsString('--waiting', $this->app->console('redislock', 'ls', '--help'));
