@@ -35,3 +35,15 @@ function lose(RedisLock $lock): void
 	// The thread brings it up every 10 ms.
 	work(0.03);
 }
+
+/** Makes $call throw the previous exception of its interruption, which names the lock. */
+function unwrapped(callable $call): Closure
+{
+	return function () use ($call): mixed {
+		try {
+			return $call();
+		} catch (RedisLock\LostException $lost) {
+			throw $lost->getPrevious() ?? $lost;
+		}
+	};
+}

@@ -192,7 +192,7 @@ foreach ($cases as $name => $case) {
 		take_away('job');
 		return $callback();
 	};
-	throws(RedisLock\LostException::class, fn () => $lock->$method($run), "$method(), $name", 'Lock "job": the lock has been lost, and another process may now hold it');
+	throws(RedisLock\LostException::class, unwrapped(fn () => $lock->$method($run)), "$method(), $name", 'Lock "job": the lock has been lost, and another process may now hold it');
 	same($expected, $log, "$method(), $name: what was let finish");
 	same(false, $lock->isHeld(), "$method(), $name: lost");
 	unset($lock, $run);
@@ -231,7 +231,7 @@ same(['owner'], $told, 'told in the fiber of the lock, and in no other');
 // Two locks are lost: the outer job is what ends.
 $outer = $client->lock('outer', LEASE, renewFor: 600.0);
 $inner = $client->lock('inner', LEASE, renewFor: 600.0);
-throws(RedisLock\LostException::class, fn () => $outer->synchronized(fn () => $inner->synchronized(function () use ($outer, $inner) {
+throws(RedisLock\LostException::class, unwrapped(fn () => $outer->synchronized(fn () => $inner->synchronized(function () use ($outer, $inner) {
 	try {
 		$outer->fence();
 	} finally {
@@ -240,7 +240,7 @@ throws(RedisLock\LostException::class, fn () => $outer->synchronized(fn () => $i
 		work(0.03);
 	}
 	forever();
-})), 'both are lost', 'Lock "outer"');
+}))), 'both are lost', 'Lock "outer"');
 
 // Who catches it and goes on has a second to undo things, and then hears it again and again.
 $times = [];
