@@ -8,6 +8,7 @@ use App\Jobs\PlainJob;
 use App\Jobs\ScriptedJob;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Database\Eloquent\Model;
+use Illuminate\Queue\Events\JobAttempted;
 use Illuminate\Queue\Events\JobProcessing;
 use Illuminate\Queue\Jobs\DatabaseJob;
 use Illuminate\Queue\SerializesModels;
@@ -15,8 +16,10 @@ use Illuminate\Queue\WorkerOptions;
 use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Event;
 use Illuminate\Support\Facades\Queue;
 use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 
@@ -83,6 +86,32 @@ final class TenantJobTest extends ContendedQueueTestCase
 		$this->runJobs(3);
 		$this->assertSame([1, ['next']], [$this->runs, $this->jobsThatSaid()]);
 		$this->assertNothingLeft();
+	}
+
+	#[TestWith([JobProcessing::class, true])]
+	#[TestWith([JobAttempted::class, false])]
+	public function testItIsReleasedOutsideTheTenantIfATestFakesAnotherEvent(string $event, bool $isParked): void
+	{
+		$this->useQueue('database');
+		$this->mustWait = false;
+		Event::fake([$event]);
+		($other = Cache::lock('a', 600))->get();
+		dispatch($this->report($isParked ? Fenced::writes('a')->fenceWrites(false) : new Fenced('a')));
+		$this->runJobs();
+		$this->assertSame([null], DB::table('jobs')->pluck('reserved_at')->all());
+		$this->assertTrue($other->release());
+	}
+
+	public function testItDoesNotReturnForItsModelsIfEarlierMiddlewareHasDeletedIt(): void
+	{
+		$job = $this->report(self::lock());
+		array_unshift(ScriptedJob::$scripts[$job->script][1], function ($job, $next) {
+			$next($job);
+			$job->delete();
+		});
+		dispatch($job);
+		$this->runJobs();
+		$this->assertSame([0, 0], [$this->runs, $this->jobsInQueue()]);
 	}
 
 	public function testAfterAWaitItStaysParkedIfTheLockIsTakenAgain(): void
