@@ -12,7 +12,7 @@ final class Headlines
 	public static function write(): void
 	{
 		['lock' => $lock, 'hand-over' => $handOver] = self::$seconds;
-		$ms = static fn (float $seconds): string => number_format($seconds * 1e3, $seconds < 0.01 ? 1 : 0) . ' ms';
+		$ms = static fn (float $seconds): string => number_format($seconds * 1e3, $seconds < 0.01 ? 2 : 0) . ' ms';
 		$text = <<<TEXT
 
 			- With Redis 1 ms away, acquiring and releasing a lock takes {$ms($lock['redislock'])},

@@ -86,4 +86,4 @@ $headline = sprintf(
 	number_format($withdrawals),
 	...$laravel['cents taken under faults'],
 );
-publish('withdrawals', "$table\n$machine, Symfony 7.", $headline);
+publish('withdrawals', 'bench/README.md', "$table\n$machine, Symfony 7.", $headline);

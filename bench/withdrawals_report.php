@@ -41,13 +41,13 @@ function machine(int $rounds): string
 }
 
 /** Prints the figures. With --write, they also replace those after `<!-- bench: NAME -->`. */
-function publish(string $name, string $figures, string $headline): void
+function publish(string $name, string $pageOfTable, string $figures, string $headline): void
 {
 	echo "\n$figures\n\n$headline\n";
 	if (!in_array('--write', $_SERVER['argv'], true)) {
 		return;
 	}
-	foreach (['docs/performance.md' => $figures, 'README.md' => $headline] as $page => $text) {
+	foreach ([$pageOfTable => $figures, 'README.md' => $headline] as $page => $text) {
 		$place = "~<!-- bench: $name -->\n\K.*?(?=<!-- /bench -->)~s";
 		$old = (string) file_get_contents(__DIR__ . "/../$page");
 		$new = preg_replace_callback($place, static fn (): string => "\n$text\n\n", $old, 1, $found);

@@ -1,6 +1,6 @@
 <?php
 
-/* The default age that docs/fence-guard.md gives for the clean-up. */
+/* The default age that docs/once.md gives for the clean-up of docs/fence-guard.md. */
 
 declare(strict_types=1);
 

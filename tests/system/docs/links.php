@@ -3,6 +3,7 @@
 /*
  * Prints each link to a page or a heading that is not there. Run it in the root of the tree, with the tree's files on
  * stdin. It checks the links of Markdown files, what the product and the examples say of docs/, and released-links.
+ * It also prints each page of docs/ that is missing from the README's table.
  */
 
 declare(strict_types=1);
@@ -33,7 +34,12 @@ function links_of(string $file): iterable
 	}
 }
 
+preg_match('/^## Documentation\n.*?((?:^\|[^\n]*\n)+)/ms', file_get_contents('README.md'), $table);
+
 foreach (array_filter(file('php://stdin', FILE_IGNORE_NEW_LINES), is_file(...)) as $file) {
+	if (preg_match('~^docs/(?!README).*\.md$~', $file) && !str_contains($table[1] ?? '', "]($file)")) {
+		echo "README.md: the table under \"Documentation\" does not link to $file\n";
+	}
 	foreach (links_of($file) as [$target, $anchor]) {
 		if (!file_exists($target) || ($anchor !== '' && !in_array($anchor, anchors_of($target), true))) {
 			echo "$file: this link leads nowhere: ", rtrim("$target#$anchor", '#'), "\n";
