@@ -95,9 +95,11 @@ final class TenantJobTest extends ContendedQueueTestCase
 		$this->useQueue('database');
 		$this->mustWait = false;
 		Event::fake([$event]);
+		$reports = $this->collectReports();
 		($other = Cache::lock('a', 600))->get();
 		dispatch($this->report($isParked ? Fenced::writes('a')->fenceWrites(false) : new Fenced('a')));
 		$this->runJobs();
+		$this->assertCount(0, $reports);
 		$this->assertSame([null], DB::table('jobs')->pluck('reserved_at')->all());
 		$this->assertTrue($other->release());
 	}
