@@ -22,7 +22,8 @@ on_loop(function () use ($server) {
 	$outer = $client->lock('outer', 6.0, renewFor: LEASE);
 	$nested = new Task(fn () => $outer->synchronized(fn () => $lock()->acquire(LEASE)));
 	$client->forceRelease('outer');
-	throws(RedisLock\LostException::class, $nested->join(...), 'a fiber in line is interrupted', 'outer');
+	$lost = throws(RedisLock\LostException::class, $nested->join(...), 'a fiber in line is interrupted');
+	throws(RedisLock\LostException::class, fn () => throw $lost->getPrevious(), 'for its own lock', 'outer');
 
 	$server->kill();
 	TestLoop::pause(0.1);
@@ -32,4 +33,4 @@ on_loop(function () use ($server) {
 });
 done();
 --EXPECT--
-3 checks passed
+4 checks passed
