@@ -3,7 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests;
 
+use App\Jobs\ScriptedJob;
 use Closure;
+use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use PDO;
 use PDOException;
@@ -106,6 +108,18 @@ final class StreamingTest extends DatabaseTestCase
 			$cursor->current();
 			return DB::getPdo()->inTransaction();
 		}));
+	}
+
+	public function testASkippedJobLeavesItsCallersCursorAlone(): void
+	{
+		$holder = Cache::lock('a', 600);
+		$this->assertTrue($holder->get());
+		$ids = [];
+		foreach (DB::cursor(self::READ) as $row) {
+			dispatch_sync(new ScriptedJob($this->fail(...), [(new Fenced('a'))->dontRelease()]));
+			$ids[] = $row->id;
+		}
+		$this->assertSame([1, 2, 3], $ids);
 	}
 
 	public function testFencedTransactionDoesNotSilentlyEndACursor(): void
