@@ -33,6 +33,16 @@ final class Report
 	) {
 	}
 
+	/** @param string $check names the check of doctor that has thrown, as the subject of a sentence */
+	public static function ofCrash(string $check, Throwable $crash): self
+	{
+		return new self(
+			'not-checked',
+			"$check has crashed with " . $crash::class . ": {$crash->getMessage()}",
+			"Correct the cause and run doctor again. It was thrown in {$crash->getFile()}:{$crash->getLine()}.",
+		);
+	}
+
 	/**
 	 * Logs the report once per process, or once an hour on a web server.
 	 *

@@ -28,11 +28,8 @@ final class Check
 		} catch (Throwable $problem) {
 			// An invalid setting is already a finding.
 			$known = array_column(SettingsCheck::findings(app(LockStores::class)), 'what');
-			return in_array($problem->getMessage(), $known, true) ? [] : [(new Report(
-				'not-checked',
-				"The check of $subject has crashed with " . $problem::class . ": {$problem->getMessage()}",
-				"Correct the cause and run doctor again. It was thrown in {$problem->getFile()}:{$problem->getLine()}.",
-			))->finding()];
+			$isKnown = in_array($problem->getMessage(), $known, true);
+			return $isKnown ? [] : [Report::ofCrash("The check of $subject", $problem)->finding()];
 		}
 	}
 }

@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Checkpoint;
 
 use RedisLock\Symfony\Messenger\Locking\Dispatch;
+use RedisLock\Worker\MethodTable;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Mailer\Event\MessageEvent;
 use Symfony\Component\Messenger\Envelope;
@@ -99,22 +100,11 @@ final class SafePoint
 		if ($object instanceof EventDispatcherInterface && $method === 'dispatch' && is_object($argument)) {
 			return $argument instanceof MessageEvent || !self::isFramework($argument::class);
 		}
-		return self::isListed(strtr($frame['class'] ?? '', '\\', '/'), $method);
+		return MethodTable::lists(self::STOPPABLE, $frame['class'] ?? '', $method);
 	}
 
 	private static function isFramework(string $class): bool
 	{
 		return str_starts_with($class, 'Symfony\\') || str_starts_with($class, 'Doctrine\\');
-	}
-
-	private static function isListed(string $class, string $method): bool
-	{
-		foreach (self::STOPPABLE as $classes => $methods) {
-			$matches = str_contains($method, '{closure') || preg_match("~^($methods)$~", $method) === 1;
-			if ($matches && preg_match("~^($classes)\\b~", $class) === 1) {
-				return true;
-			}
-		}
-		return false;
 	}
 }
