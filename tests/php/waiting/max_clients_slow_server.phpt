@@ -10,7 +10,7 @@ require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
 
 /** Returns what the waiter says, or null if the pauses have missed so that the stranger took the waiter's slot. */
-function wait_on_slow_server(): ?array
+function wait_on_slow_server(bool $blpopEnds): ?array
 {
 	$queue = new Queue(['maxclients' => '3']);
 	$holder = $queue->server->client(prefix())->lock('job', 600.0);
@@ -26,6 +26,10 @@ function wait_on_slow_server(): ?array
 	$waiter->signal('STOP');
 	$queue->server->signal('CONT');
 	$queue->redis->must('PING');
+	if ($blpopEnds) {
+		// The waiter must not take this answer for a sign that the server has closed the connection.
+		$queue->waitForBlocked(0);
+	}
 	$queue->server->signal('STOP');
 	// With a connection pending, the server accepts new ones before it reads the close.
 	$stranger = $queue->server->connect();
@@ -42,8 +46,10 @@ function wait_on_slow_server(): ?array
 	}
 }
 
-$said = wait_until(wait_on_slow_server(...), 'the server has refused the stranger');
-same(['fence' => null, 'released' => null], array_diff_key($said, ['waited' => 0]), 'null, and no exception');
+foreach (['BLPOP is pending' => false, 'BLPOP has ended' => true] as $case => $blpopEnds) {
+	$said = wait_until(fn () => wait_on_slow_server($blpopEnds), 'the server has refused the stranger');
+	same(['fence' => null, 'released' => null], array_diff_key($said, ['waited' => 0]), "$case: it returns null");
+}
 done();
 --EXPECT--
-1 checks passed
+2 checks passed
