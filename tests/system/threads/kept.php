@@ -15,7 +15,7 @@ try {
 	$loses && throw new Exception('not told');
 	$lock->isHeld() || throw new Exception('not kept');
 } catch (RedisLock\LostException $thrown) {
-	$loses && str_contains($thrown->getMessage(), "\"$name\"") || throw $thrown;
+	$loses && str_contains(($thrown->getPrevious() ?? $thrown)->getMessage(), "\"$name\"") || throw $thrown;
 }
 reached();
 match ($request % 3) {
