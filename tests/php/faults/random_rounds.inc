@@ -12,6 +12,8 @@ $seed = (int) (getenv('TEST_SEED') ?: 1);
 $rounds = (int) (getenv('TEST_ROUNDS') ?: (getenv('SKIP_SLOW_TESTS') ? 250 : 2500));
 const NAMES = 25;
 const TTL = 2.0;
+// A rival always releases its lock, so its lease can outlast any pause of this process.
+const RIVAL_TTL = 600.0;
 
 $server = RedisServer::start();
 $redis = $server->connect();
@@ -83,10 +85,15 @@ $believes = function (RedisLock $lock, string $key) use ($history, $read, $is, &
 };
 $largest = array_fill(0, NAMES, 0);
 $acquire = function (RedisLock $lock, string $key, callable $make, int $number) use ($call, $of, $is, $believes, &$largest): mixed {
-	$answer = $call($make, $runs);
+	$answer = $call(function () use ($make, $lock, &$token): ?int {
+		$fence = $make();
+		// Ask now, because under valgrind the lease can end while the history is read.
+		$token = $lock->token();
+		return $fence;
+	}, $runs);
 	$own = $of($runs, $key, 'acquire');
 	if (is_int($answer)) {
-		$grants = array_filter($own, fn (Run $run) => $run->yes && $run->arguments[0] === $lock->token() && $run->fence === (string) $answer);
+		$grants = array_filter($own, fn (Run $run) => $run->yes && $run->arguments[0] === $token && $run->fence === (string) $answer);
 		$is($grants !== [], "acquire() has the fence $answer", $runs);
 		$is($answer > $largest[$number], 'acquire() has a fence that is not the largest', $runs);
 		$largest[$number] = $answer;
@@ -151,7 +158,7 @@ for ($round = 1; $round <= $rounds && count($wrong) < 10; $round++) {
 	$rival = null;
 	if ($scene <= 20) {
 		// Somebody else holds it, unless it is held by what an earlier round has left.
-		$rival = $direct->lock($name, TTL);
+		$rival = $direct->lock($name, RIVAL_TTL);
 		$fence = $rival->acquire();
 		$read();
 		$largest[$number] = max($largest[$number], (int) $fence);
@@ -172,7 +179,7 @@ for ($round = 1; $round <= $rounds && count($wrong) < 10; $round++) {
 		// An operator takes it away, and somebody else gets it.
 		$direct->forceRelease($name);
 		$stale = $lock;
-		$rival = $direct->lock($name, TTL);
+		$rival = $direct->lock($name, RIVAL_TTL);
 		// A send of before that nobody waits for any more may get it first, and be given back by the release behind it.
 		$fence = $rival->acquire(60.0);
 		$read();
