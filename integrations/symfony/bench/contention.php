@@ -20,7 +20,7 @@ use Symfony\Component\EventDispatcher\Attribute\AsEventListener;
 use Symfony\Component\HttpKernel\Kernel;
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
-use Symfony\Component\Messenger\Event\WorkerStartedEvent;
+use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
 
@@ -40,6 +40,8 @@ final class SymfonyKernel extends Kernel
 
 	private int $retries = 0;
 
+	private int $polls = 0;
+
 	public function registerBundles(): iterable
 	{
 		return [new FrameworkBundle(), new DoctrineBundle(), new RedisLockSymfonyBundle()];
@@ -50,10 +52,16 @@ final class SymfonyKernel extends Kernel
 		return (string) getenv('BENCH_FOLDER');
 	}
 
-	#[AsEventListener(WorkerStartedEvent::class)]
-	public function onStart(): void
+	/**
+	 * Messenger only sends LISTEN in its second poll of an empty queue. A worker would miss a burst that came before
+	 * that, and stay idle for a second.
+	 */
+	#[AsEventListener(WorkerRunningEvent::class)]
+	public function onPoll(): void
 	{
-		await_start();
+		if (++$this->polls === 2) {
+			await_start();
+		}
 	}
 
 	#[AsEventListener]
