@@ -87,7 +87,7 @@ $machine = sprintf(
 	trim((string) shell_exec('git -C ' . escapeshellarg(__DIR__) . ' rev-parse --short HEAD 2>/dev/null')) ?: '?',
 	trim($processor[1] ?? php_uname('m')),
 	(int) shell_exec('nproc'),
-	$rounds === '1' ? 'one round' : "medians of $rounds rounds",
+	($rounds === '1' ? 'one round' : "medians of $rounds rounds") . ' (the withdrawals run three times in each)',
 	PHP_VERSION,
 );
 
@@ -97,7 +97,8 @@ $missed = '';
 foreach (explode(',', $queues) as $queue) {
 	foreach (array_diff(explode(',', $scenarios), $queue === 'redis' ? [] : ['withdrawals']) as $scenario) {
 		$title = QUEUES[$queue] . ': ' . SCENARIOS[$scenario];
-		$figures = measure($queue, $scenario, (int) $rounds);
+		// Unlike the bursts, the withdrawals keep the processors busy, so their time varies with the machine's speed.
+		$figures = measure($queue, $scenario, (int) $rounds * ($scenario === 'withdrawals' ? 3 : 1));
 		$rows = rows($title, $figures);
 		echo $rows;
 		$table .= $rows;
