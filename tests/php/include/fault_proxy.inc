@@ -124,9 +124,9 @@ final class FaultProxy
 	private function learnScripts(): void
 	{
 		$worker = new Worker(<<<'PHP'
-			$client = new RedisLock\Client($argument, 'learn:');
-			$lock = $client->lock('job');
-			$tries = 0;
+			// An acquire that times out is followed by a release, and the proxy would see that script before its name.
+			$client = new RedisLock\Client($argument, 'learn:', connectTimeout: 60.0, timeout: 60.0);
+			$lock = $client->lock('job', 600.0);
 			$calls = [
 				'acquire' => fn () => $lock->acquire(),
 				'renew' => fn () => $lock->renew(),
@@ -135,18 +135,22 @@ final class FaultProxy
 				'release' => fn () => $lock->release(),
 				'forceRelease' => fn () => $client->forceRelease('job'),
 				// A waiter pokes as the lease of a holder ends that does not give it back; unless it ended before already.
-				'poke' => fn () => $client->lock('job', 0.05 * 2 ** $tries++, false)->acquire() && $lock->acquire(30.0) && $lock->release(),
+				'poke' => fn (int $try) => $client->lock('job', 0.05 * 2 ** $try, false)->acquire(1.0)
+					&& $lock->acquire(60.0) && $lock->release(),
 			];
 			foreach ($calls as $name => $call) {
-				do {
-					tell($name);
-					$again = hear() === 'go';
+				tell($name);
+				for ($try = 0; hear() === 'go'; $try++) {
+					if ($try === 10) {
+						throw new RuntimeException("the proxy has not seen the script of $name in $try calls");
+					}
 					try {
-						$again && $call();
+						$call($try);
 					} catch (RedisLock\LostException) {
 						// On a busy machine a short lease ends before its grant arrives. The next one is longer.
 					}
-				} while ($again);
+					tell($name);
+				}
 			}
 			tell(null);
 			PHP, $this->dsn());
