@@ -25,12 +25,12 @@ $ways = [
 	'acquire with a wait' => fn (RedisLock $lock) => $lock->acquire(0.001),
 	'acquire with a token' => fn (RedisLock $lock) => $lock->acquire(0.0, 'mine'),
 	'attach to a lock without time to live' => function (RedisLock $lock) use ($redis) {
-		$redis->must('SET', lock_key($lock->name), 'theirs');
-		return $lock->attach('theirs');
+		$redis->must('SET', lock_key($lock->name), $token = uniqid());
+		return $lock->attach($token);
 	},
 	'attach to a lock with one' => function (RedisLock $lock) use ($redis) {
-		$redis->must('SET', lock_key($lock->name), 'theirs', 'PX', 60000);
-		return $lock->attach('theirs');
+		$redis->must('SET', lock_key($lock->name), $token = uniqid(), 'PX', 60000);
+		return $lock->attach($token);
 	},
 	'renew after PERSIST' => function (RedisLock $lock) use ($redis, $look) {
 		$fence = $lock->acquire();
