@@ -20,6 +20,8 @@ use RedisLock\Pdo\StaleFenceException;
 /** The migration that an application publishes. */
 final class FencesTableTest extends ApplicationTestCase
 {
+	protected const USES_MYSQL = true;
+
 	/** @return array<string, array{string}> */
 	public static function databases(): array
 	{
