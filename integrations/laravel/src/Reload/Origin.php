@@ -3,13 +3,13 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Reload;
 
+use Closure;
 use Illuminate\Contracts\Events\Dispatcher;
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Connection;
 use Illuminate\Database\Events\ConnectionEstablished;
 use Illuminate\Database\Events\QueryExecuted;
 use Illuminate\Queue\CallQueuedHandler;
-use Illuminate\Queue\Events\JobProcessing;
 use Illuminate\Queue\Jobs\Job as BaseJob;
 use Illuminate\Support\ConfigurationUrlParser;
 use PDO;
@@ -75,12 +75,11 @@ final class Origin
 			|| preg_match('/^$|:memory:|mode=memory/', (string) $db->getDatabaseName()) === 1;
 	}
 
-	public static function register(Dispatcher $events): void
+	/** @return Closure(mixed): void call it with each job, just before Laravel restores its models */
+	public static function recorder(Dispatcher $events): Closure
 	{
 		$isWatching = false;
-		// A wildcard listener runs last, so after a package has switched to the job's tenant.
-		$events->listen(JobProcessing::class . '*', static function ($name, $arguments) use ($events, &$isWatching) {
-			$job = $arguments[0]->job ?? null;
+		return static function (mixed $job) use ($events, &$isWatching): void {
 			if ($job instanceof Job && Payload::mayNameModels($job)) {
 				self::$jobs ??= new WeakMap();
 				self::$jobs[$job] = array_map(static fn ($db) => new self($db), DatabaseConnections::open());
@@ -90,7 +89,7 @@ final class Origin
 					$events->listen(ConnectionEstablished::class, self::noticeConnection(...));
 				}
 			}
-		});
+		};
 	}
 
 	/** @return array<string, self> by the name of the connection. Empty without events, as under Event::fake() */
