@@ -5,6 +5,7 @@ declare(strict_types=1);
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
+use Symfony\Component\DependencyInjection\Reference;
 use Symfony\Component\HttpFoundation\Request;
 use Symfony\Component\HttpFoundation\Response;
 use Symfony\Component\HttpKernel\Kernel;
@@ -12,6 +13,16 @@ use Symfony\Component\Routing\Loader\Configurator\RoutingConfigurator;
 
 require getenv('TEST_SYMFONY') . '/vendor/autoload.php';
 require __DIR__ . '/action.php';
+
+/** Stands for Doctrine's listener, which adds the sessions table to the schema. */
+final class SchemaListener
+{
+	public const ID = 'doctrine.orm.listeners.pdo_session_handler_schema_listener';
+
+	public function __construct(public readonly SessionHandlerInterface $handler)
+	{
+	}
+}
 
 final class Shop extends Kernel
 {
@@ -35,6 +46,7 @@ final class Shop extends Kernel
 			'add' => static fn () => $session->set('n', $session->get('n', 0) + 1),
 			'login' => static fn () => $session->migrate(true),
 			'logout' => $session->invalidate(...),
+			'schema' => fn () => print($this->container->get(SchemaListener::ID)->handler::class),
 		]);
 		return new Response((string) $session->get('n', 0));
 	}
@@ -42,6 +54,9 @@ final class Shop extends Kernel
 	protected function configureContainer(ContainerConfigurator $container): void
 	{
 		$container->extension('framework', ['secret' => 'test', 'http_method_override' => false]);
+		$container->services()->set(SchemaListener::ID, SchemaListener::class)
+			->args([new Reference('session.handler')])
+			->public();
 		foreach (json_decode($_GET['config'], true) as $name => $config) {
 			$container->extension($name, $config);
 		}
