@@ -2,27 +2,19 @@
 /* A Symfony application. Each configuration in the query has a container of its own. */
 declare(strict_types=1);
 
+use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
+use Doctrine\ORM\Tools\SchemaTool;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
-use Symfony\Component\DependencyInjection\Reference;
 use Symfony\Component\HttpFoundation\Request;
 use Symfony\Component\HttpFoundation\Response;
+use Symfony\Component\HttpFoundation\Session\Storage\Handler\PdoSessionHandler;
 use Symfony\Component\HttpKernel\Kernel;
 use Symfony\Component\Routing\Loader\Configurator\RoutingConfigurator;
 
 require getenv('TEST_SYMFONY') . '/vendor/autoload.php';
 require __DIR__ . '/action.php';
-
-/** Stands for Doctrine's listener, which adds the sessions table to the schema. */
-final class SchemaListener
-{
-	public const ID = 'doctrine.orm.listeners.pdo_session_handler_schema_listener';
-
-	public function __construct(public readonly SessionHandlerInterface $handler)
-	{
-	}
-}
 
 final class Shop extends Kernel
 {
@@ -30,7 +22,11 @@ final class Shop extends Kernel
 
 	public function registerBundles(): iterable
 	{
-		return [new FrameworkBundle(), new RedisLock\Symfony\RedisLockSymfonyBundle()];
+		yield new FrameworkBundle();
+		yield new RedisLock\Symfony\RedisLockSymfonyBundle();
+		if (isset(json_decode($_GET['config'])->doctrine)) {
+			yield new DoctrineBundle();
+		}
 	}
 
 	public function getProjectDir(): string
@@ -40,13 +36,16 @@ final class Shop extends Kernel
 
 	public function page(Request $request): Response
 	{
+		if ($request->query->has('schema')) {
+			$schemaTool = new SchemaTool($this->container->get('doctrine')->getManager());
+			return new Response(implode("\n", $schemaTool->getCreateSchemaSql([])));
+		}
 		$session = $request->getSession();
 		$session->start();
 		run_steps([
 			'add' => static fn () => $session->set('n', $session->get('n', 0) + 1),
 			'login' => static fn () => $session->migrate(true),
 			'logout' => $session->invalidate(...),
-			'schema' => fn () => print($this->container->get(SchemaListener::ID)->handler::class),
 		]);
 		return new Response((string) $session->get('n', 0));
 	}
@@ -54,9 +53,7 @@ final class Shop extends Kernel
 	protected function configureContainer(ContainerConfigurator $container): void
 	{
 		$container->extension('framework', ['secret' => 'test', 'http_method_override' => false]);
-		$container->services()->set(SchemaListener::ID, SchemaListener::class)
-			->args([new Reference('session.handler')])
-			->public();
+		$container->services()->set('pdo_sessions', PdoSessionHandler::class)->args(['sqlite:%kernel.project_dir%/db']);
 		foreach (json_decode($_GET['config'], true) as $name => $config) {
 			$container->extension($name, $config);
 		}
