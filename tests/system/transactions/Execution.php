@@ -5,7 +5,6 @@ namespace RedisLock\Tests\Transactions;
 
 use Closure;
 use DomainException;
-use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Tests\Transactions\Databases\Database;
 use RedisLock\Tests\Transactions\Frontends\Frontend;
 use RedisLock\Tests\Transactions\Frontends\PlainPdo;
@@ -218,7 +217,7 @@ final class Execution
 			$body();
 		} catch (Throwable $problem) {
 			// Only the frameworks fail a job that has swallowed its refusal.
-			$isPlainRefusal = $this->frontend instanceof PlainPdo && $problem instanceof StaleFenceException;
+			$isPlainRefusal = $this->frontend instanceof PlainPdo && $this->frontend->isRefusal($problem);
 			if ($this->transactions->mustRollBack || $isPlainRefusal) {
 				throw $problem;
 			}

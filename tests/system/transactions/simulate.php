@@ -38,9 +38,12 @@ $trace->add("==== $kind on $name");
 $shrinks = !$trace->isOn && !isset($options['no-shrinking']);
 [$tried, $broken] = [0, 0];
 while ($tried < $programs && ($broken === 0 || $trace->isOn || isset($options['keep-going']))) {
-	$report = $simulation->try($first + $tried++, isset($options['every-moment']), $shrinks);
+	$seed = $first + $tried++;
+	$report = $simulation->try($seed, isset($options['every-moment']), $shrinks);
 	if ($report !== null) {
-		echo "$report\n";
+		// The seed alone may choose another moment, because earlier programs change how many calls a job makes.
+		$arguments = "$kind $name --first=$seed --programs=1 --every-moment" . getenv('TEST_REPEAT_OPTIONS');
+		echo "$report\n    To repeat it: tests/system/transactions/run $arguments\n";
 		$broken++;
 	}
 }

@@ -7,8 +7,10 @@ use Closure;
 use PDO;
 use PDOException;
 use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Tests\Transactions\Databases\Database;
 use Throwable;
+use WeakMap;
 
 /** FenceGuard, used as docs/fence-guard.md says: a transaction checks before its first read or write. */
 final class PlainPdo implements Frontend
@@ -22,8 +24,12 @@ final class PlainPdo implements Frontend
 
 	private int $level = 0;
 
+	/** @var WeakMap<Throwable, true> what set() has thrown */
+	private WeakMap $ownFailures;
+
 	public function __construct(private readonly Database $database)
 	{
+		$this->ownFailures = new WeakMap();
 		$this->reset();
 	}
 
@@ -55,7 +61,24 @@ final class PlainPdo implements Frontend
 
 	public function set(string $sql): void
 	{
-		$this->pdo()->exec($sql);
+		try {
+			$this->pdo()->exec($sql);
+		} catch (PDOException $problem) {
+			$this->ownFailures[$problem] = true;
+			throw $problem;
+		}
+	}
+
+	/**
+	 * Whether this is the guard's refusal. The program's own SQL wraps it by failing in a `finally`, but the guard must
+	 * not wrap it, because an application's `catch` would then miss it.
+	 */
+	public function isRefusal(?Throwable $problem): bool
+	{
+		while ($problem !== null && isset($this->ownFailures[$problem])) {
+			$problem = $problem->getPrevious();
+		}
+		return $problem instanceof StaleFenceException;
 	}
 
 	public function read(string $sql): array
