@@ -47,7 +47,9 @@ jobs:
       - name: Test
         run: |
           php -n -d extension="$PWD/modules/redislock.so" --ri redislock
-          php -n run-tests.php -q -n -d extension="$PWD/modules/redislock.so" --set-timeout 120 --show-diff -g FAIL,BORK,LEAK,SKIP \
+          . scripts/lib/common.sh
+          php -n run-tests.php -q -n -d extension="$PWD/modules/redislock.so" --set-timeout "$phpt_timeout" \
+            --show-diff -g FAIL,BORK,LEAK,SKIP \
             tests/php/acquire tests/php/arguments tests/php/autorelease tests/php/errors tests/php/fence tests/php/inspect \
             tests/php/objects tests/php/ownership tests/php/synchronized
         env:

@@ -121,8 +121,6 @@ run_phpt() {
 	export TEST_PHP_SRCDIR=$copy NO_INTERACTION=1
 	# Under the sanitizers everything is slower, and memory is not what it seems; a few tests have to know.
 	case $variant in asan | valgrind) export TEST_ASAN=1 SKIP_ASAN=1 ;; esac
-	# For what hangs. A machine that is busy takes its time.
-	local limit=600
 	if [ "$variant" = valgrind ]; then
 		options+=(-m)
 		# Without it run-tests.php sees no leak: it looks for "ERROR SUMMARY: 0", and a leak is no error by itself.
@@ -134,7 +132,7 @@ run_phpt() {
 	# A test that is interrupted cannot clean up; what it has made goes with $work. A short name: sockets have few bytes for it.
 	mkdir -p "$work/t"
 	local runner=(env TMPDIR="$work/t" TEST_TIMES="$copy/times" TEST_BUSY="$busy" "$(php_binary)" -n "$work/run-tests.php" -q
-		-p "$php" "${options[@]}" --set-timeout "$limit" --show-diff --no-color --no-progress -g FAIL,SKIP,BORK,WARN,LEAK,XFAIL,XLEAK)
+		-p "$php" "${options[@]}" --set-timeout "$phpt_timeout" --show-diff --no-color --no-progress -g FAIL,SKIP,BORK,WARN,LEAK,XFAIL,XLEAK)
 	# Tests mostly wait for processes and servers, so more of them than processors.
 	run_child announcing_failures "$label" "${runner[@]}" -j"${TEST_JOBS:-$(($(nproc) * 5))}" -W "$work/phpt.tsv" \
 		"${chosen[@]}" || status=$?
