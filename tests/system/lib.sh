@@ -9,11 +9,8 @@ passed=0 failed=0 skipped=0
 pass() { passed=$((passed + 1)); }
 fail() { failed=$((failed + 1)); printf 'FAIL %s\n' "$*"; }
 
-# Prints the path of a copy of PHP's run-tests.php that retries nothing. The original is where phpize has its files.
-phpt_runner() {
-	without_retries <"$(sed -n '/^prefix=/p; s/^phpdir=/echo /p' "$(command -v "$PHPIZE")" | sh)/run-tests.php" \
-		>"$work/run-tests.php" && echo "$work/run-tests.php"
-}
+# Prints the path of a copy of PHP's run-tests.php that retries nothing.
+phpt_runner() { without_retries <"$(phpize_folder)/run-tests.php" >"$work/run-tests.php" && echo "$work/run-tests.php"; }
 
 # The last line of a program, and its end.
 finish() {
