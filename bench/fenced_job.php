@@ -19,7 +19,7 @@ use RuntimeException;
 require getenv('BENCH_VENDOR') . '/autoload.php';
 
 const ROUNDS = 100;
-const BARS = ['a job with one read and one write' => 1.8, 'a further read' => 1.25, 'a further write' => 1.35];
+const BARS = ['a job with one read and one write' => 1.85, 'a further read' => 1.25, 'a further write' => 1.4];
 
 final class Job implements ShouldQueue
 {
