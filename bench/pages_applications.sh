@@ -26,17 +26,24 @@ create_laravel() {
 		CREATE TABLE jobs (id INTEGER PRIMARY KEY, queue, payload, attempts, reserved_at, available_at, created_at)'
 	echo '<?php namespace App\Models; class Customer extends \Illuminate\Database\Eloquent\Model {}' >app/Models/Customer.php
 	echo '<?php namespace App; class Note implements \Illuminate\Contracts\Queue\ShouldQueue { use \Illuminate\Foundation\Queue\Queueable; }' >app/Note.php
+	local number
+	for number in {1..10}; do
+		echo "<?php namespace App\\Models; class Customer$number extends Customer { protected \$table = 'customers'; }" \
+			>"app/Models/Customer$number.php"
+		echo "<li>{{ App\\Models\\Customer$number::find(7)->id }}</li>" >"resources/views/customer$number.blade.php"
+	done
 	cat >app/Page.php <<'PHP'
 <?php
 namespace App;
 class Page
 {
 	public function query() { return 'owes ' . Models\Customer::find(7)->owes; }
+	public function views() { return implode(array_map(fn ($n) => view("customer$n")->render(), range(1, 10))) . 'owes 42'; }
 	public function cache() { cache()->get('greeting'); return $this->query(); }
 	public function dispatch() { Note::dispatch(); return $this->query(); }
 }
 PHP
-	echo '<?php foreach (["query", "cache", "dispatch"] as $page) Route::get("/$page", [App\Page::class, $page]);' >routes/web.php
+	echo '<?php foreach (["query", "cache", "dispatch", "views"] as $page) Route::get("/$page", [App\Page::class, $page]);' >routes/web.php
 	optimize_laravel
 }
 
