@@ -30,7 +30,7 @@ function purchase(PDO $db, int $user, string $key, callable $pay): string
 	$find->execute([$request]);
 	$payment = $find->fetchColumn();
 	if ($payment === false) {
-		$payment = $pay($request); // the provider gets the same key, and takes the money once for each key
+		$payment = $pay($request); // at most one payment for each key: see docs/payments.md#calling-the-provider
 		$insert = $db->prepare('INSERT INTO purchase VALUES (?, ?) ON CONFLICT (request) DO NOTHING');
 		$insert->execute([$request, $payment]);
 	}
