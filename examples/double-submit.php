@@ -5,7 +5,7 @@
  * The form has a hidden field with a random key, such as bin2hex(random_bytes(16)).
  *
  * If the worker dies or pauses before the INSERT, the next request calls the provider with the same idempotency key,
- * and gets the first payment back.
+ * and must get the first payment back. A provider may forget the key, so follow docs/payments.md#calling-the-provider.
  *
  * On MySQL or MariaDB, replace `ON CONFLICT (x) DO NOTHING` with `ON DUPLICATE KEY UPDATE x = x`. Declare the key
  * column as VARBINARY, because lock names are case-sensitive and these databases ignore case by default.
@@ -30,7 +30,7 @@ function purchase(PDO $db, int $user, string $key, callable $pay): string
 	$find->execute([$request]);
 	$payment = $find->fetchColumn();
 	if ($payment === false) {
-		$payment = $pay($request); // at most one payment for each key: see docs/payments.md#calling-the-provider
+		$payment = $pay($request); // it must take the money only once for each key
 		$insert = $db->prepare('INSERT INTO purchase VALUES (?, ?) ON CONFLICT (request) DO NOTHING');
 		$insert->execute([$request, $payment]);
 	}
