@@ -8,11 +8,16 @@ use Illuminate\Database\Events\TransactionCommitting;
 use Illuminate\Database\RecordsNotFoundException;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Recipes\Account;
+use RedisLock\Laravel\Tests\Recipes\PollExport;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Laravel\Tests\Support\LogLines;
 use RuntimeException;
 
 use function RedisLock\Laravel\Tests\Recipes\receive;
+use function RedisLock\Laravel\Tests\Recipes\runSerializable;
+use function RedisLock\Laravel\Tests\Recipes\withdraw;
 
 require_once __DIR__ . '/Recipes/once.php';
 
@@ -49,5 +54,50 @@ final class OnceRecipesTest extends DatabaseTestCase
 		$this->assertThrows(static fn () => $receive('e1'), RecordsNotFoundException::class);
 		DB::insert('INSERT INTO accounts VALUES (7, 0)');
 		$this->assertSame([250, 250, 1], [$receive('e1'), $receive('e1'), DB::table('payments')->count()]);
+	}
+
+	public function testARetryInOneProcessWithdrawsOnce(): void
+	{
+		$this->useDatabase('sqlite');
+		DB::unprepared('CREATE TABLE accounts (id INT, cents INT); INSERT INTO accounts VALUES (7, 1000)');
+		$saves = 0;
+		Account::saved(static function () use (&$saves): void {
+			throw_if(++$saves === 1, new DomainException());
+		});
+		$this->runSynchronously(static fn () => withdraw(42, Account::find(7), 250), [Fenced::writes('account:7')]);
+		$this->assertSame([2, [750]], [$saves, $this->column('SELECT cents FROM accounts')]);
+	}
+
+	public function testASerializationFailureRepeatsTheWholeTransaction(): void
+	{
+		$this->useDatabase('pgsql');
+		$levels = [];
+		$increment = function () use (&$levels): void {
+			$levels[] = DB::scalar('SHOW transaction_isolation');
+			if (count($levels) === 1) {
+				$this->database->pdo->exec('UPDATE counters SET n = n + 10 WHERE id = 1');
+			}
+			DB::table('counters')->where('id', 1)->increment('n');
+		};
+		runSerializable('increment', $increment);
+		runSerializable('increment', $increment);
+		$this->assertSame(['serializable', 'serializable'], $levels);
+		$this->assertSame([11], $this->column('SELECT n FROM counters WHERE id = 1'));
+	}
+
+	public function testAJobThatPollsStartsItsExportOnceAndSucceedsInStrictMode(): void
+	{
+		$this->useDatabase('sqlite');
+		config(['redislock.strict' => true]);
+		DB::statement('CREATE TABLE exports (id INT, is_ready INT DEFAULT 0)');
+		$reports = $this->collectReports();
+		dispatch(new PollExport(7));
+		foreach ([[1], [2], []] as $attempts) {
+			DB::table('exports')->update(['is_ready' => $attempts === []]);
+			$this->runNextJob();
+			$this->assertSame($attempts, $this->column('SELECT attempts FROM jobs'));
+			$this->travel(61)->seconds();
+		}
+		$this->assertSame([[7], 0], [$this->column('SELECT id FROM exports'), count($reports)]);
 	}
 }

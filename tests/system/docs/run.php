@@ -19,6 +19,8 @@
  *   <!-- test: crontab -->                  three servers have this crontab, and only one may run its job: see crontab.inc
  *   <!-- test: skip because reason -->      it is not run. The reason is shown, and must be in tests/allowed_skips
  *
+ * The file of a "then" note finds the block's text in BLOCK, and can run it again in other processes.
+ *
  * A block that takes a lock runs again while that lock is held. Then it must not print its expected text, or must fail.
  *
  * A FILE that ends in .php is one block. Its notes are in examples.inc.
@@ -91,6 +93,7 @@ function program(string $name, array $command): void
 	chmod($name, 0700);
 }
 
+putenv('TEST_PHP_EXTRA_ARGS=' . implode(' ', array_map(escapeshellarg(...), $options)));
 $path = getenv('PATH');
 $redis_cli = trim((string) shell_exec('command -v redis-cli')) ?: 'redis-cli';
 program("$folder/redislock", [PHP_BINARY, ...$options, getcwd() . '/bin/redislock']);
@@ -136,7 +139,8 @@ foreach ($files as $file) {
 				: '';
 			file_put_contents($script, "<?php\n$code\n$then");
 			$first = "$folder/first.php";
-			file_put_contents($first, "<?php\nchdir(" . var_export($folder, true) . ");\n$with");
+			$constant = 'const BLOCK = ' . var_export($code, true) . ';';
+			file_put_contents($first, "<?php\n$constant\nchdir(" . var_export($folder, true) . ");\n$with");
 			$command = [PHP_BINARY, ...$options, '-d', "redislock.servers=unix://$socket", '-d', 'display_errors=1', '-d', 'error_reporting=-1', '-d', "auto_prepend_file=$first", $script];
 		} else {
 			$command = ['env', "PATH=$folder:$path", "REDISLOCK_SERVERS=unix://$socket", 'bash', '-euo', 'pipefail', '-c', $block->code];

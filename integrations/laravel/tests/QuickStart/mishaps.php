@@ -2,7 +2,8 @@
 declare(strict_types=1);
 
 // DocsTest runs this in the application of docs/laravel.md, with a queue in Redis. The page's code meets bad input,
-// missing rows, an early follow-up and a held lock. It must write once, or refuse and then write on the retry.
+// missing rows, an early follow-up, a held lock and an outage. It must write once, or refuse and then write
+// on the retry.
 
 namespace RedisLock\Laravel\Tests\QuickStart;
 
@@ -19,6 +20,7 @@ use Illuminate\Support\Facades\Redis;
 use RedisLock\Pdo\FenceGuard;
 
 require __DIR__ . '/../../../../tests/php/include/check.inc';
+require __DIR__ . '/../../../../tests/php/include/server.inc';
 
 /** The customer's usage is worth 500 cents. */
 function add_customer(int $id): void
@@ -149,6 +151,14 @@ add_customer(27);
 DB::transaction(static fn () => (new FenceGuard(DB::getPdo()))->check('customer:27', FenceGuard::MAX_FENCE));
 same(500, waive(27), 'the controller after a later holder');
 expect_books(27, 'after an overtaken request');
+
+add_customer(28);
+$stopped = \RedisServer::start();
+$stopped->kill();
+config(['cache.stores.redis.servers' => $stopped->dsn(), 'redislock.retry_for' => 0]);
+Cache::forgetDriver('redis');
+same(503, waive(28), 'the controller while Redis is down');
+expect_books(28, 'after an outage');
 
 same(0, DB::transactionLevel(), 'no transaction stays open');
 echo 'all checked';

@@ -9,6 +9,7 @@ use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Once;
 
 final class Payment extends Model
@@ -16,6 +17,36 @@ final class Payment extends Model
 	public $timestamps = false;
 
 	protected $guarded = [];
+}
+
+final class Account extends Model
+{
+	public $timestamps = false;
+}
+
+final class PollExport implements ShouldQueue
+{
+	use Queueable;
+
+	public int $tries = 3;
+
+	public function __construct(public int $exportId)
+	{
+	}
+
+	public function middleware(): array
+	{
+		return [Fenced::writes("export:$this->exportId")];
+	}
+
+	public function handle(): void
+	{
+		Fenced::once("export:$this->exportId", fn () => DB::table('exports')->insert(['id' => $this->exportId]));
+
+		if (!DB::table('exports')->find($this->exportId)->is_ready) {
+			$this->release(60);
+		}
+	}
 }
 
 final class SendReceipt implements ShouldQueue
@@ -45,4 +76,21 @@ function book(object $event): int
 		DB::table('accounts')->where('id', $account->id)->increment('cents', $payment->cents);
 	});
 	return DB::table('accounts')->where('id', $event->account)->value('cents');
+}
+
+function withdraw(int $id, Account $account, int $cents): void
+{
+	retry(3, fn () => Fenced::once("withdrawal:$id", function () use ($account, $cents) {
+		$account->refresh();
+		$account->cents -= $cents;
+		$account->save();
+	}));
+}
+
+function runSerializable(string $id, callable $callback): void
+{
+	retry(3, fn () => DB::transaction(function () use ($id, $callback) {
+		DB::statement('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE');
+		Once::run($id, $callback);
+	}));
 }

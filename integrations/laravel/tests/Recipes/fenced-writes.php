@@ -1,0 +1,71 @@
+<?php
+
+declare(strict_types=1);
+
+// The Laravel code of docs/fenced-writes.md. The group "docs" compares the page with this file, and
+// RejectionRecipesTest runs it.
+
+namespace RedisLock\Laravel\Tests\Recipes;
+
+use Closure;
+use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Foundation\Queue\Queueable;
+use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\Fenced;
+
+const SETTINGS = [
+	'fence_connections' => ['main', 'billing'],
+	'unfenced_tables' => ['audit_log'],
+];
+
+abstract class BillingJob implements ShouldQueue
+{
+	use Queueable;
+
+	public static ?Closure $work = null;
+
+	public int $tries = 2;
+
+	public function __construct(public float $ttl = 3600.0)
+	{
+	}
+
+	public function middleware(): array
+	{
+		return [Fenced::writes('bill')->expireAfter($this->ttl)];
+	}
+
+	protected function bill(): void
+	{
+		(self::$work)();
+	}
+}
+
+final class LogsWhenFailed extends BillingJob
+{
+	public function handle(): void
+	{
+		$this->bill();
+	}
+
+	public function failed(?\Throwable $e): void
+	{
+		if ($e instanceof \RedisLock\Pdo\StaleFenceException || $e instanceof \RedisLock\LostException) {
+			DB::table('job_log')->insert(['message' => $e->getMessage()]);
+		}
+	}
+}
+
+final class LogsItself extends BillingJob
+{
+	public function handle(): void
+	{
+		try {
+			$this->bill();
+		} catch (\Throwable $e) {
+			\RedisLock\Pdo\Unfenced::run(fn () => DB::table('job_log')->insert(['message' => $e->getMessage()]));
+
+			throw $e;
+		}
+	}
+}

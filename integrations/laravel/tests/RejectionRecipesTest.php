@@ -1,0 +1,129 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use DomainException;
+use Illuminate\Queue\Events\JobExceptionOccurred;
+use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Event;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Recipes\BillingJob;
+use RedisLock\Laravel\Tests\Recipes\LogsItself;
+use RedisLock\Laravel\Tests\Recipes\LogsWhenFailed;
+use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+use RedisLock\LostException;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\StaleFenceException;
+
+use const RedisLock\Laravel\Tests\Recipes\SETTINGS;
+
+require_once __DIR__ . '/Recipes/fenced-writes.php';
+
+/** The examples of docs/fenced-writes.md, in jobs that lose their lock. */
+final class RejectionRecipesTest extends DatabaseTestCase
+{
+	/** @var list<class-string> what a listener for JobExceptionOccurred has seen */
+	private array $seen = [];
+
+	protected function setUp(): void
+	{
+		parent::setUp();
+		$this->useDatabase('sqlite');
+		DB::unprepared('CREATE TABLE job_log (message TEXT); CREATE TABLE audit_log (message TEXT)');
+		$this->collectReports();
+		Event::listen(function (JobExceptionOccurred $event): void {
+			$this->seen[] = $event->exception::class;
+		});
+	}
+
+	protected function tearDown(): void
+	{
+		BillingJob::$work = null;
+		parent::tearDown();
+	}
+
+	public function testFailedLogsARejectedWriteAfterTheLastAttempt(): void
+	{
+		BillingJob::$work = $this->writeAfterTakeover(...);
+		$this->assertSame([0, 1], $this->entriesAfterEachAttempt(new LogsWhenFailed(), StaleFenceException::class));
+	}
+
+	public function testFailedLogsALostLock(): void
+	{
+		BillingJob::$work = $this->queryUntilLossIsNoticed(...);
+		$this->assertSame([0, 1], $this->entriesAfterEachAttempt(new LogsWhenFailed(1.0), LostException::class));
+	}
+
+	public function testFailedIgnoresOtherExceptions(): void
+	{
+		BillingJob::$work = static fn () => throw new DomainException();
+		$this->assertSame([0, 0], $this->entriesAfterEachAttempt(new LogsWhenFailed(), DomainException::class));
+	}
+
+	public function testAJobLogsItsOwnRejectedWrite(): void
+	{
+		BillingJob::$work = $this->writeAfterTakeover(...);
+		$this->assertSame([1, 2], $this->entriesAfterEachAttempt(new LogsItself(), StaleFenceException::class));
+	}
+
+	public function testAJobLogsItsOwnLostLock(): void
+	{
+		BillingJob::$work = $this->queryUntilLossIsNoticed(...);
+		$this->assertSame([1, 2], $this->entriesAfterEachAttempt(new LogsItself(1.0), LostException::class));
+	}
+
+	public function testTheSettingsFenceASecondConnectionButNotTheLog(): void
+	{
+		config([
+			'redislock' => SETTINGS + config('redislock'),
+			'database.connections.billing' => config('database.connections.main'),
+		]);
+		$work = function (): void {
+			DB::select('SELECT 1');
+			DB::connection('billing')->select('SELECT 1');
+			$this->takeOver();
+			DB::table('audit_log')->insert(['message' => 'stale']);
+			DB::connection('billing')->table('counters')->increment('n');
+		};
+		$job = fn () => $this->runSynchronously($work, [Fenced::writes('bill')]);
+		$this->assertThrows($job, StaleFenceException::class);
+		$this->assertSame(['stale'], $this->column('SELECT message FROM audit_log'));
+		$this->assertSame([0], $this->column('SELECT SUM(n) FROM counters'));
+	}
+
+	/** @return list<int> the number of rows in job_log */
+	private function entriesAfterEachAttempt(BillingJob $job, string $exception): array
+	{
+		dispatch($job);
+		$entries = [];
+		for ($attempt = 1; $attempt <= $job->tries; $attempt++) {
+			$this->database->pdo->exec('DELETE FROM redislock_fences');
+			$this->runNextJob();
+			$entries[] = count($this->column('SELECT message FROM job_log'));
+		}
+		$this->assertSame([$exception, $exception], $this->seen);
+		$this->assertSame([0], $this->column('SELECT SUM(n) FROM counters'));
+		return $entries;
+	}
+
+	private function takeOver(): void
+	{
+		(new FenceGuard($this->database->pdo))->claim('bill', FenceGuard::MAX_FENCE);
+	}
+
+	private function writeAfterTakeover(): void
+	{
+		DB::select('SELECT 1');
+		$this->takeOver();
+		DB::table('counters')->increment('n');
+	}
+
+	private function queryUntilLossIsNoticed(): void
+	{
+		Cache::lock('bill')->forceRelease();
+		$this->until(static fn () => DB::select('SELECT 1') === []);
+	}
+}
