@@ -2,8 +2,8 @@
 declare(strict_types=1);
 
 // SkeletonTest runs this in the application of docs/symfony.md, with doctrine_transaction and a queue on a connection
-// of its own. The page's code meets bad input, missing rows, an early follow-up and a held lock. It must write once, or
-// refuse and then write on the retry.
+// of its own. The page's code meets bad input, missing rows, an early follow-up, a held lock and an outage. It must
+// write once, or refuse and then write on the retry.
 
 namespace RedisLock\Symfony\Tests\QuickStart;
 
@@ -97,6 +97,8 @@ function expect_retry(string $message, string $what): void
 $kernel = new Kernel('mishaps', false);
 $kernel->boot();
 
+db()->executeStatement('CREATE TABLE job_log (message TEXT)');
+
 $payment = ['id' => 'early', 'customer' => '20', 'cents' => '200'];
 same(404, post('/payments', $payment), 'a payment of an unknown customer');
 add_customer(20);
@@ -167,5 +169,21 @@ db()->transactional(static fn () => $guard->check('customer:27', FenceGuard::MAX
 same(500, post('/customers/27/waive'), 'the controller after a later holder');
 expect_books(27, 'after an overtaken request');
 
+$entries = fn (): int => db()->fetchOne('SELECT COUNT(*) FROM job_log');
+same(0, $entries(), 'the listener of docs/fenced-writes.md has ignored the other failures');
+bill(27, 'overtaken');
+expect_retry('BillCustomer', 'an overtaken message');
+same(1, $entries(), 'the listener logs the rejection');
+db()->executeStatement('DELETE FROM messenger_messages');
+db()->executeStatement('DROP TABLE job_log');
+
 same(false, db()->isTransactionActive(), 'no transaction stays open');
+
+add_customer(28);
+$_ENV['REDISLOCK_DSN'] = $_SERVER['REDISLOCK_DSN'] = 'unix://' . getcwd() . '/var/stopped';
+$kernel = new Kernel('mishaps', false);
+$kernel->boot();
+same(503, post('/customers/28/waive'), 'the controller while Redis is down');
+expect_books(28, 'after an outage');
+
 echo 'all checked';
