@@ -29,5 +29,6 @@ $session->set('visits', 1);
 same('its data', $services->get('advised')->read('phone'), 'the other session');
 same([true, false], [$isLocked($session->getId()), $isLocked('phone')], 'the locks of both sessions');
 $session->save();
+$store->open('', 'PHPSESSID');
 check(str_contains($store->read($session->getId()), 'visits'), 'the request has saved its own session');
 echo 'all checked';
