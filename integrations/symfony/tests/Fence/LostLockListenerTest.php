@@ -29,7 +29,8 @@ final class LostLockListenerTest extends FenceTestCase
 	{
 		$shop = $this->shop('pgsql', ['retries' => 0, 'middleware' => $middleware]);
 		$shop->other->exec('CREATE TABLE job_log (message TEXT)');
-		$shop->service('event_dispatcher')->addListener(WorkerMessageFailedEvent::class, new LostLockListener($shop->db));
+		$listener = new LostLockListener($shop->db);
+		$shop->service('event_dispatcher')->addListener(WorkerMessageFailedEvent::class, $listener);
 		$rejectedFlush = static function (Connection $db, EntityManagerInterface $entities) use ($shop): void {
 			$entities->find(Counter::class, 1)->n++;
 			$shop->overtake();
