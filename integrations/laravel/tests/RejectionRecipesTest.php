@@ -5,18 +5,25 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests;
 
 use DomainException;
+use Illuminate\Contracts\Debug\ExceptionHandler;
+use Illuminate\Foundation\Configuration\Exceptions;
 use Illuminate\Queue\Events\JobExceptionOccurred;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
+use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Recipes\BillingJob;
 use RedisLock\Laravel\Tests\Recipes\LogsItself;
+use RedisLock\Laravel\Tests\Recipes\LogsNothing;
 use RedisLock\Laravel\Tests\Recipes\LogsWhenFailed;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\LostException;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
+use Throwable;
+
+use function RedisLock\Laravel\Tests\Recipes\logLostLocks;
 
 use const RedisLock\Laravel\Tests\Recipes\SETTINGS;
 
@@ -33,7 +40,6 @@ final class RejectionRecipesTest extends DatabaseTestCase
 		parent::setUp();
 		$this->useDatabase('sqlite');
 		DB::unprepared('CREATE TABLE job_log (message TEXT); CREATE TABLE audit_log (message TEXT)');
-		$this->collectReports();
 		Event::listen(function (JobExceptionOccurred $event): void {
 			$this->seen[] = $event->exception::class;
 		});
@@ -75,6 +81,40 @@ final class RejectionRecipesTest extends DatabaseTestCase
 		$this->assertSame([1, 2], $this->entriesAfterEachAttempt(new LogsItself(1.0), LostException::class));
 	}
 
+	#[TestWith(['throws', 2])]
+	#[TestWith(['wraps', 2])]
+	#[TestWith(['releases', 1])]
+	#[TestWith(['fails', 1])]
+	#[TestWith(['has finished its writes', 1])]
+	#[TestWith(['keeps its lock', 0])]
+	public function testTheExceptionHandlerLogsEveryLoss(string $reaction, int $entries): void
+	{
+		logLostLocks(new Exceptions(app(ExceptionHandler::class)));
+		$this->collectReports();
+		BillingJob::$work = function (BillingJob $job) use ($reaction): void {
+			if ($reaction === 'keeps its lock') {
+				throw new DomainException();
+			}
+			try {
+				if ($reaction !== 'has finished its writes') {
+					$this->writeAfterTakeover();
+				}
+			} catch (Throwable $problem) {
+				match ($reaction) {
+					'throws' => throw $problem,
+					'wraps' => throw new DomainException(previous: $problem),
+					'releases' => $job->release(),
+					'fails' => $job->fail($problem),
+				};
+			} finally {
+				Cache::lock('bill')->forceRelease();
+			}
+		};
+		dispatch(new LogsNothing());
+		$this->runNextJob();
+		$this->assertCount($entries, $this->column('SELECT message FROM job_log'));
+	}
+
 	public function testTheSettingsFenceASecondConnectionButNotTheLog(): void
 	{
 		config([
@@ -97,6 +137,7 @@ final class RejectionRecipesTest extends DatabaseTestCase
 	/** @return list<int> the number of rows in job_log */
 	private function entriesAfterEachAttempt(BillingJob $job, string $exception): array
 	{
+		$this->collectReports();
 		dispatch($job);
 		$entries = [];
 		for ($attempt = 1; $attempt <= $job->tries; $attempt++) {

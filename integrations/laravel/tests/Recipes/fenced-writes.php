@@ -9,6 +9,7 @@ namespace RedisLock\Laravel\Tests\Recipes;
 
 use Closure;
 use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Foundation\Configuration\Exceptions;
 use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Support\Facades\DB;
 use RedisLock\Laravel\Fenced;
@@ -17,6 +18,18 @@ const SETTINGS = [
 	'fence_connections' => ['main', 'billing'],
 	'unfenced_tables' => ['audit_log'],
 ];
+
+function logLostLocks(Exceptions $exceptions): void
+{
+	$exceptions->report(function (\Throwable $e): void {
+		for (; $e !== null; $e = $e->getPrevious()) {
+			if ($e instanceof \RedisLock\Pdo\StaleFenceException || $e instanceof \RedisLock\LostException) {
+				\RedisLock\Pdo\Unfenced::run(fn () => DB::table('job_log')->insert(['message' => $e->getMessage()]));
+				return;
+			}
+		}
+	});
+}
 
 abstract class BillingJob implements ShouldQueue
 {
@@ -37,7 +50,15 @@ abstract class BillingJob implements ShouldQueue
 
 	protected function bill(): void
 	{
-		(self::$work)();
+		(self::$work)($this);
+	}
+}
+
+final class LogsNothing extends BillingJob
+{
+	public function handle(): void
+	{
+		$this->bill();
 	}
 }
 
