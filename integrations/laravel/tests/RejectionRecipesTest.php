@@ -87,7 +87,7 @@ final class RejectionRecipesTest extends DatabaseTestCase
 	#[TestWith(['fails', 1])]
 	#[TestWith(['has finished its writes', 1])]
 	#[TestWith(['keeps its lock', 0])]
-	public function testTheExceptionHandlerLogsEveryLoss(string $reaction, int $entries): void
+	public function testTheExceptionHandlerLogsALoss(string $reaction, int $entries): void
 	{
 		logLostLocks(new Exceptions(app(ExceptionHandler::class)));
 		$this->collectReports();
@@ -113,6 +113,26 @@ final class RejectionRecipesTest extends DatabaseTestCase
 		dispatch(new LogsNothing());
 		$this->runNextJob();
 		$this->assertCount($entries, $this->column('SELECT message FROM job_log'));
+	}
+
+	#[TestWith(['release'])]
+	#[TestWith(['fail'])]
+	#[TestWith(['delete'])]
+	public function testTheExceptionHandlerLogsALossThatTheJobCatchesAndReports(string $method): void
+	{
+		logLostLocks(new Exceptions(app(ExceptionHandler::class)));
+		$this->collectReports();
+		BillingJob::$work = function (BillingJob $job) use ($method): void {
+			try {
+				$this->queryUntilLossIsNoticed();
+			} catch (LostException $loss) {
+				report($loss);
+				$job->$method();
+			}
+		};
+		dispatch(new LogsNothing(1.0));
+		$this->runNextJob();
+		$this->assertCount(1, $this->column('SELECT message FROM job_log'));
 	}
 
 	public function testTheSettingsFenceASecondConnectionButNotTheLog(): void
