@@ -4,8 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tests\Support;
 
-use RuntimeException;
-
+// The system tests use this class without an autoloader.
 require_once __DIR__ . '/Environment.php';
 
 /** The tests' database servers. Each starts on first use, unless the tests already run under with-database. */
@@ -15,31 +14,47 @@ final class Databases
 	private const CLOSE_AND_RUN =
 		'for fd in /proc/$$/fd/*; do fd=${fd##*/}; ((fd < 3)) || exec {fd}>&-; done; exec "$@"';
 
-	private const REPORT_AND_WAIT = 'env | grep "^REDISLOCK_.*_DSN="; echo ready; exec sleep infinity';
+	/** The PATH has the servers' programs, which some tests start themselves. */
+	private const REPORT_AND_WAIT = 'env | grep -E "^(REDISLOCK_.*_DSN|PATH)="; echo ready; exec sleep infinity';
 
-	/** @param string $kind as with-database names it */
+	/** @param string $kind pgsql, pgbouncer, mysql, galera, or galera2 for the cluster's second node */
 	public static function dsn(string $kind): string
 	{
 		$variable = 'REDISLOCK_' . strtoupper($kind) . '_DSN';
 		if (getenv($variable) === false) {
+			if ($kind === 'pgbouncer' && getenv('REDISLOCK_PGSQL_DSN') !== false) {
+				Environment::abort('This test needs PgBouncer, so also name pgbouncer when you run with-database.');
+			}
 			// The pool must lead to the same PostgreSQL, so the two start together.
-			self::start($kind === 'pgsql' ? 'pgbouncer' : $kind);
+			self::start(['pgsql' => 'pgbouncer', 'galera2' => 'galera'][$kind] ?? $kind);
 		}
-		return (string) getenv($variable);
+		return getenv($variable);
+	}
+
+	/** @return array<string, string> the parts of the DSN. PostgreSQL's "host" is a folder that its user can write to */
+	public static function parameters(string $kind): array
+	{
+		preg_match_all('/(\w+)=([^;]*)/', self::dsn($kind), $matches);
+		return array_combine($matches[1], $matches[2]);
 	}
 
 	private static function start(string $kind): void
 	{
+		Environment::requireExtensions($kind === 'pgbouncer' ? 'pdo_pgsql' : 'pdo_mysql');
+		// In its own session, it can still clean up after our whole process group was killed. Its folder is beside
+		// ours, because a socket's path must be short, and because the servers run as another user if we are root.
 		$command = [
-			'bash', '-c', self::CLOSE_AND_RUN, 'bash', 'setpriv', '--pdeathsig', 'TERM', 'env', 'TEST_NO_INSTALL=1',
-			dirname(__DIR__, 2) . '/integrations/pdo/with-database', $kind, '--', 'sh', '-c', self::REPORT_AND_WAIT,
+			'bash', '-c', self::CLOSE_AND_RUN, 'bash', 'setsid', 'setpriv', '--pdeathsig', 'TERM',
+			'env', 'TMPDIR=' . dirname(Environment::folder()),
+			dirname(__DIR__, 2) . '/integrations/pdo/with-database', '--no-install', $kind,
+			'--', 'sh', '-c', self::REPORT_AND_WAIT,
 		];
 		$process = proc_open($command, [['file', '/dev/null', 'r'], ['pipe', 'w'], ['redirect', 1]], $pipes);
 		$output = '';
 		while (($line = fgets($pipes[1])) !== "ready\n") {
-			$output .= $line ?: throw new RuntimeException("$kind does not start: $output");
+			$output .= $line ?: Environment::abort("The database server did not start.\n" . trim($output));
 		}
-		preg_match_all('/^(\w+_DSN)=(.*)$/m', $output, $matches);
+		preg_match_all('/^(REDISLOCK_\w+_DSN|PATH)=(.*)$/m', $output, $matches);
 		Environment::export(array_combine($matches[1], $matches[2]));
 		Environment::atExit(static function () use ($process): void {
 			proc_terminate($process);

@@ -6,9 +6,12 @@ namespace RedisLock\Tests\Support;
 
 use Closure;
 
-/** What a PHPUnit process shares with the processes that its tests start. */
+/** What a run of tests shares with the processes that it starts. */
 final class Environment
 {
+	/** Its input closes when the last process that holds the pipe has ended, even by SIGKILL. */
+	private const DELETE_AT_END = 'read -r _; rm -rf "$0" 2>/dev/null || { sleep 1; rm -rf "$0"; }';
+
 	/** @param array<string, string> $variables */
 	public static function export(array $variables): void
 	{
@@ -18,28 +21,53 @@ final class Environment
 		}
 	}
 
+	/** The run's temporary folder. If a script has named one in TEST_WORK, that script also deletes it. */
+	public static function folder(): string
+	{
+		if (getenv('TEST_WORK') === false) {
+			// Not sys_get_temp_dir(), because PHP would ignore a later change of TMPDIR.
+			$folder = (getenv('TMPDIR') ?: '/tmp') . '/redislock-run.' . bin2hex(random_bytes(4));
+			// In its own session, it outlives a signal to our process group.
+			$process = proc_open(['setsid', 'sh', '-c', self::DELETE_AT_END, $folder], [['pipe', 'r']], $pipes);
+			mkdir($folder, 0700);
+			self::export(['TEST_WORK' => $folder, 'TMPDIR' => $folder]);
+			self::atExit(static function () use ($process, $pipes): void {
+				fclose($pipes[0]);
+				proc_close($process);
+			});
+		}
+		return getenv('TEST_WORK');
+	}
+
 	/** Unlike a shutdown function, this does not run in a forked child. */
 	public static function atExit(Closure $cleanUp): void
 	{
 		$parent = getmypid();
-		register_shutdown_function(static fn () => getmypid() === $parent ? $cleanUp() : null);
+		register_shutdown_function(static function () use ($cleanUp, $parent): void {
+			if (getmypid() === $parent) {
+				$cleanUp();
+			}
+		});
 	}
 
-	/**
-	 * Names each extension instead of using php.ini, because some tests remove redislock from this command.
-	 *
-	 * @return list<string> a PHP with the same extensions as this one, except for a debugger
-	 */
-	public static function php(): array
+	public static function requireExtensions(string ...$names): void
 	{
-		preg_match_all('~ (/.*/(\w+)\.so)$~m', (string) file_get_contents('/proc/self/maps'), $matches);
-		$files = array_combine($matches[2], $matches[1]);
-		$command = [PHP_BINARY, '-n'];
-		foreach (array_map(strtolower(...), get_loaded_extensions()) as $name) {
-			if (isset($files[$name]) && $name !== 'xdebug') {
-				array_push($command, '-d', "extension=$files[$name]");
-			}
+		$missing = array_filter($names, static fn (string $name): bool => !extension_loaded($name));
+		if ($missing !== []) {
+			self::abort('These tests need PHP extensions that are not enabled: ' . implode(', ', $missing));
 		}
-		return [...$command, '-d', 'display_errors=stderr', '-d', 'error_reporting=-1'];
+	}
+
+	/** @return string its path */
+	public static function requireProgram(string $name): string
+	{
+		return exec('command -v ' . escapeshellarg($name)) ?: self::abort("These tests need the program $name.");
+	}
+
+	/** Ends the run, because an exception would be repeated for every test that needs the same thing. */
+	public static function abort(string $problem): never
+	{
+		fwrite(STDERR, "\n$problem\nSee \"Testing a Composer package\" in CONTRIBUTING.md.\n");
+		exit(2);
 	}
 }

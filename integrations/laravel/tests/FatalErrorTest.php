@@ -9,6 +9,7 @@ use Illuminate\Support\Facades\Cache;
 use PHPUnit\Framework\Attributes\DataProvider;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
+use RedisLock\Tests\Support\Php;
 
 /** PHP runs no finally block after exit() or a fatal error. */
 final class FatalErrorTest extends ApplicationTestCase
@@ -77,7 +78,7 @@ final class FatalErrorTest extends ApplicationTestCase
 		$php = $this->php();
 		$code = Process::EVALUATE;
 		if (!$withExtension) {
-			array_splice($php, array_key_first(preg_grep('~/redislock\.so$~', $php)) - 1, 2);
+			$php = Php::without('redislock');
 			$load = var_export(dirname(__DIR__, 2) . '/session/tests/polyfill.inc', true);
 			$code = "extension_loaded('redislock') && exit; require $load; $code";
 		}

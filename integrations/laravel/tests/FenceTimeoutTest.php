@@ -11,6 +11,7 @@ use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Pdo\Tests\Faults\Relay;
+use RedisLock\Tests\Support\Databases;
 
 /** The worker's timeout fires while a fenced job waits for the database. */
 final class FenceTimeoutTest extends DatabaseTestCase
@@ -123,7 +124,7 @@ final class FenceTimeoutTest extends DatabaseTestCase
 
 	private function dsn(): string
 	{
-		$dsn = getenv('REDISLOCK_' . strtoupper($this->database->driver) . '_DSN');
+		$dsn = Databases::dsn($this->database->driver);
 		return preg_replace('/dbname=\w+/', "dbname={$this->database->name}", $dsn);
 	}
 }

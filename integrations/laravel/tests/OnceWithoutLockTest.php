@@ -16,6 +16,7 @@ use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Laravel\Writes\FencedPdo;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Tests\Support\Php;
 use Throwable;
 use ValueError;
 
@@ -30,10 +31,7 @@ final class OnceWithoutLockTest extends DatabaseTestCase
 	/** Without the extension, and without a client for Redis. */
 	protected function php(): array
 	{
-		$options = implode("\n", parent::php());
-		$options = preg_replace('/-d\nextension=\S*(redislock|redis)\.so\n/', '', $options, -1, $count);
-		$this->assertSame(2, $count);
-		return explode("\n", $options);
+		return Php::without('redislock', 'redis');
 	}
 
 	protected function environment(): array

@@ -7,17 +7,14 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use RedisLock\Laravel\Extension;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
+use RedisLock\Tests\Support\Php;
 
 /** The same application in a PHP that has not loaded the extension. */
 final class WithoutExtensionTest extends QueueTestCase
 {
 	protected function php(): array
 	{
-		$php = array_values(array_filter(parent::php(), static fn (string $option) => !str_ends_with($option, '/redislock.so')));
-		// Nor the -d before it.
-		$php = array_values(array_filter($php, static fn (string $option, int $at) => $option !== '-d' || ($php[$at + 1] ?? '-d') !== '-d', ARRAY_FILTER_USE_BOTH));
-		$this->assertCount(count(parent::php()) - 2, $php);
-		return $php;
+		return Php::without('redislock');
 	}
 
 	/** Runs it in the application, and returns what it prints. */

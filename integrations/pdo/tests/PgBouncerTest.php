@@ -11,6 +11,7 @@ use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Schema;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Tests\Support\Databases;
 
 final class PgBouncerTest extends TestCase
 {
@@ -43,7 +44,7 @@ final class PgBouncerTest extends TestCase
 
 	private function startPooler(string $dsn): string
 	{
-		$folder = dirname(getenv('REDISLOCK_DATABASE_FOLDER'));
+		$folder = Databases::parameters('pgsql')['host'];
 		file_put_contents("$folder/pgbouncer.ini", <<<INI
 			[databases]
 			postgres = host=$folder user=redislock
@@ -54,8 +55,8 @@ final class PgBouncerTest extends TestCase
 			pool_mode = transaction
 			server_round_robin = 1
 			INI);
-		$user = posix_getuid() === 0 ? ['--user=nobody'] : [];
-		$command = ['pgbouncer', ...$user, "$folder/pgbouncer.ini"];
+		$user = posix_getuid() === 0 ? ['--reuid=nobody', '--regid=nogroup', '--clear-groups'] : [];
+		$command = ['setpriv', ...$user, '--pdeathsig', 'KILL', 'pgbouncer', "$folder/pgbouncer.ini"];
 		$this->process = proc_open($command, [2 => ['pipe', 'w']], $this->pipes);
 		for ($log = ''; !str_contains($log, 'process up');) {
 			$log .= fgets($this->pipes[2]) ?: $this->fail("PgBouncer does not start: $log");

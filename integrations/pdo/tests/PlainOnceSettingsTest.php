@@ -13,6 +13,7 @@ use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Schema;
 use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Tests\Support\Php;
 
 /** FenceGuard::once() on connections and tables as applications set them up. */
 final class PlainOnceSettingsTest extends TestCase
@@ -23,7 +24,7 @@ final class PlainOnceSettingsTest extends TestCase
 	public function testTheRequestAfterAFatalErrorCommitsOnAPersistentSqliteConnection(string $how): void
 	{
 		$server = Server::fresh('sqlite');
-		$command = [PHP_BINARY, '-d', 'display_errors=1', '-d', 'log_errors=0', '-S', '127.0.0.1:0'];
+		$command = [...Php::command(), '-d', 'display_errors=1', '-d', 'log_errors=0', '-S', '127.0.0.1:0'];
 		$command[] = __DIR__ . '/Support/persistent_requests.php';
 		$web = proc_open($command, [2 => ['pipe', 'w']], $pipes, env_vars: ['DSN' => $server->dsn]);
 		try {

@@ -10,7 +10,6 @@ use RedisLock\Symfony\LockFactory;
 use RedisLock\Symfony\Tests\App\Kernel;
 use RedisLock\Symfony\Tests\App\Message\DirectJob;
 use RedisLock\Symfony\Tests\Support\App;
-use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
 use Symfony\Component\Config\Definition\Exception\InvalidConfigurationException;
 use Symfony\Component\Lock\Exception\LockConflictedException;
@@ -55,16 +54,7 @@ final class BundleTest extends TestCase
 		$app = $this->app(['redislock' => ['prefix' => 'shop:']]);
 		$lock = $app->wired->fencing->createLock('invoice:17');
 		$this->assertTrue($lock->acquire());
-		$folder = Folder::make('ini');
-		// For what the console starts.
-		preg_match('~^extension=.*/redislock\.so$~m', (string) getenv('REDISLOCK_PHP_OPTIONS'), $extension);
-		file_put_contents("$folder/redislock.ini", $extension[0]);
-		putenv("PHP_INI_SCAN_DIR=:$folder");
-		try {
-			$listed = $app->console('redislock', 'ls', '--held', '--json', 'invoice:*');
-		} finally {
-			putenv('PHP_INI_SCAN_DIR');
-		}
+		$listed = $app->console('redislock', 'ls', '--held', '--json', 'invoice:*');
 		$this->assertSame('invoice:17', json_decode($listed, true)['name'] ?? null, $listed);
 	}
 

@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Tests;
 
 use Composer\Autoload\ClassLoader;
 use PHPUnit\Framework\TestCase;
+use RedisLock\Tests\Support\Php;
 use ReflectionClass;
 use Symfony\Component\Messenger\Bridge\Doctrine\EventListener\PostgreSqlNotifyOnIdleListener;
 
@@ -53,7 +54,7 @@ final class DelayedIntervalTest extends TestCase
 		$autoload = dirname((new ReflectionClass(ClassLoader::class))->getFileName(), 2) . '/autoload.php';
 		$listener = PostgreSqlNotifyOnIdleListener::class;
 		$command = [
-			PHP_BINARY, ...explode("\n", (string) getenv('REDISLOCK_PHP_OPTIONS')),
+			...Php::command(),
 			'-r', self::CODE, $autoload, $listener, json_encode($cases),
 		];
 		$expected = [array_column($cases, class_exists($listener) ? 3 : 2), array_column($cases, 3)];

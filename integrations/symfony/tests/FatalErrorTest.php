@@ -10,6 +10,7 @@ use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Tests\Support\Php;
 use ReflectionClass;
 
 /** PHP calls no destructor after a fatal error. */
@@ -59,7 +60,7 @@ final class FatalErrorTest extends TestCase
 		Redis::shared()->command('FLUSHALL');
 		$names = implode(',', [...self::AUTO, ...self::KEPT, 'kept key']);
 		$process = proc_open([
-			PHP_BINARY, ...explode("\n", (string) getenv('REDISLOCK_PHP_OPTIONS')), '-d', 'log_errors=1',
+			...Php::command(), '-d', 'log_errors=1',
 			__DIR__ . '/Fatal/scene.php',
 			dirname((string) (new ReflectionClass(ClassLoader::class))->getFileName(), 2) . '/autoload.php',
 			substr(Redis::shared()->symfonyDsn(), strlen('redis://')), $names, $end,

@@ -16,6 +16,7 @@ use RedisLock\Symfony\Messenger\RequeuedStamp;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
 use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Testing\FakeClient;
+use RedisLock\Tests\Support\Php;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
@@ -125,10 +126,8 @@ final class InMemoryTest extends TestCase
 	#[Group('with-the-extension')]
 	public function testAllOfThatWithoutTheExtension(): void
 	{
-		$options = array_filter(explode("\n", (string) getenv('REDISLOCK_PHP_OPTIONS')), static fn (string $option) => !str_contains($option, 'redislock.so'));
-		$options = preg_replace('/^-d(?=\n(-d|$))/m', '', implode("\n", $options));
 		$process = proc_open([
-			PHP_BINARY, ...array_filter(explode("\n", (string) $options)), $_SERVER['argv'][0], '--no-configuration', '--exclude-group=with-the-extension', __FILE__,
+			...Php::without('redislock'), $_SERVER['argv'][0], '--no-configuration', '--exclude-group=with-the-extension', __FILE__,
 		], [['file', '/dev/null', 'r'], ['pipe', 'w'], ['redirect', 1]], $pipes);
 		$output = (string) stream_get_contents($pipes[1]);
 		$this->assertSame(0, proc_close($process), $output);

@@ -16,6 +16,7 @@ use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Tests\Stop\Kernel;
 use RedisLock\Symfony\Tests\Stop\Note;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Tests\Support\Databases;
 use stdClass;
 use Symfony\Component\Cache\Adapter\DoctrineDbalAdapter;
 use Symfony\Component\Lock\LockFactory;
@@ -48,7 +49,7 @@ final class OperationsTest extends TestCase
 
 	protected function setUp(): void
 	{
-		$this->pdo = new PDO((string) getenv('REDISLOCK_PGSQL_DSN'));
+		$this->pdo = new PDO(Databases::dsn('pgsql'));
 		$this->app = self::$kernel ??= $this->boot();
 		$this->db = $this->app->get('database_connection');
 	}
@@ -64,7 +65,7 @@ final class OperationsTest extends TestCase
 	{
 		self::$kernel?->get('database_connection')->close();
 		self::$kernel = null;
-		(new PDO((string) getenv('REDISLOCK_PGSQL_DSN')))->exec('DROP TABLE IF EXISTS ' . implode(', ', self::TABLES));
+		(new PDO(Databases::dsn('pgsql')))->exec('DROP TABLE IF EXISTS ' . implode(', ', self::TABLES));
 	}
 
 	public function testADispatchToSeveralTransports(): void
@@ -324,7 +325,7 @@ final class OperationsTest extends TestCase
 
 	private function boot(): Kernel
 	{
-		parse_str(strtr(substr((string) getenv('REDISLOCK_PGSQL_DSN'), strlen('pgsql:')), ';', '&'), $database);
+		$database = Databases::parameters('pgsql');
 		$queue = 'doctrine://default?table_name=stop_messages&auto_setup=false&queue_name=';
 		$entities = ['type' => 'attribute', 'dir' => __DIR__ . '/Stop', 'prefix' => __NAMESPACE__ . '\Stop'];
 		$public = [Client::class, Checkpoints::class, 'lock.factory', 'mailer', 'mailer.transports'];

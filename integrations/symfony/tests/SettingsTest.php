@@ -11,7 +11,6 @@ use RedisLock\Symfony\Durations;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
 use RedisLock\Symfony\Tests\App\Message\DirectJob;
 use RedisLock\Symfony\Tests\Support\App;
-use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
 use Symfony\Component\Config\Definition\Processor;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
@@ -31,7 +30,7 @@ final class SettingsTest extends TestCase
 	protected function tearDown(): void
 	{
 		$this->app?->stop();
-		foreach ([...self::VARIABLES, 'PHP_INI_SCAN_DIR'] as $name) {
+		foreach (self::VARIABLES as $name) {
 			putenv($name);
 		}
 	}
@@ -109,10 +108,6 @@ final class SettingsTest extends TestCase
 	public function testTheToolTakesAnEmptyPrefixAndChecksTheSettings(): void
 	{
 		$app = $this->app('30s', '', '');
-		$folder = Folder::make('ini');
-		preg_match('~^extension=.*/redislock\.so$~m', (string) getenv('REDISLOCK_PHP_OPTIONS'), $extension);
-		file_put_contents("$folder/redislock.ini", $extension[0]);
-		putenv("PHP_INI_SCAN_DIR=:$folder");
 		$this->assertTrue(($lock = $app->wired->locks->createLock('a'))->acquire());
 		$this->assertSame('a', json_decode($app->console('redislock', 'ls', '--held', '--json'), true)['name'] ?? null);
 

@@ -7,6 +7,7 @@ namespace RedisLock\Symfony\Tests;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Tests\Support\Php;
 use ReflectionClass;
 use Symfony\Component\Semaphore\SemaphoreFactory;
 
@@ -25,7 +26,7 @@ final class SharedHostTest extends TestCase
 		$folders = [dirname(__DIR__, 3), dirname($_SERVER['AUTOLOAD']), $semaphores, $_SERVER['APP_FOLDER']];
 		try {
 			$process = proc_open([
-				PHP_BINARY, ...explode("\n", (string) getenv('REDISLOCK_PHP_OPTIONS')),
+				...Php::command(),
 				'-d', 'disable_functions=' . self::DISABLED, '-d', 'open_basedir=' . implode(':', $folders),
 				// The tests share opcache's files, and PHP crashes on code that was compiled with other functions.
 				'-d', 'opcache.enable_cli=0',

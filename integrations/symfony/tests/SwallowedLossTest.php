@@ -20,6 +20,7 @@ use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Messenger\Requirements;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Tests\Support\Databases;
 use Symfony\Component\DependencyInjection\Container;
 use Symfony\Component\Messenger\Handler\BatchHandlerInterface;
 use Symfony\Component\Messenger\Handler\HandlerDescriptor;
@@ -39,7 +40,7 @@ final class SwallowedLossTest extends TestCase
 	protected function setUp(): void
 	{
 		$this->checkpoints = new Checkpoints();
-		parse_str(strtr(substr(getenv('REDISLOCK_PGSQL_DSN'), strlen('pgsql:')), ';', '&'), $params);
+		$params = Databases::parameters('pgsql');
 		$config = (new Configuration())->setMiddlewares([new DbalMiddleware($this->checkpoints)]);
 		$this->db = DriverManager::getConnection(['driver' => 'pdo_pgsql'] + $params, $config);
 		$this->db->executeStatement('CREATE TEMPORARY TABLE notes (note text)');

@@ -35,7 +35,9 @@ final class SymfonyDsnTest extends TestCase
 			foreach ($forms as $number => $dsn) {
 				$lock = ClientFactory::create($dsn, '')->lock("lock-$number", 300.0);
 				$lock->acquire();
-				$this->assertSame($lock->token(), RedisAdapter::createConnection($dsn)->get("lock-$number"), $dsn);
+				// Symfony would prefer phpredis, which refuses read_timeout=-1.
+				$connection = RedisAdapter::createConnection($dsn, ['class' => \Predis\Client::class]);
+				$this->assertSame($lock->token(), $connection->get("lock-$number"), $dsn);
 				$this->assertSame(Dsn::parse($dsn)->servers, Dsn::parse('redislock' . substr($dsn, 5))->servers);
 			}
 			preg_match_all('/ user=(\w+)/', $redis->command('CLIENT', 'LIST'), $users);

@@ -11,6 +11,8 @@ use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RedisLock\Symfony\ToolCommand;
+use RedisLock\Tests\Support\Environment;
+use RedisLock\Tests\Support\Php;
 use Symfony\Component\Console\Input\ArgvInput;
 use Symfony\Component\Console\Output\NullOutput;
 
@@ -24,16 +26,14 @@ final class ToolTest extends TestCase
 	protected function setUp(): void
 	{
 		$this->app = new App(Redis::shared(), []);
-		$this->folder = Folder::make('ini');
-		// The CLI is another PHP process, which gets the extension from php.ini.
-		preg_match('~^extension=.*/redislock\.so$~m', (string) getenv('REDISLOCK_PHP_OPTIONS'), $extension);
-		file_put_contents("$this->folder/redislock.ini", $extension[0]);
-		putenv("PHP_INI_SCAN_DIR=:$this->folder");
+		$this->folder = Folder::make('tool');
+		// For a CLI that this process starts itself.
+		Environment::export(Php::environment());
 	}
 
 	protected function tearDown(): void
 	{
-		putenv('PHP_INI_SCAN_DIR');
+		array_map(putenv(...), array_keys(Php::environment()));
 		$this->app->stop();
 	}
 
@@ -87,8 +87,12 @@ final class ToolTest extends TestCase
 	public function testAStartUpWarningOfTheCliStaysOutOfTheOutput(): void
 	{
 		$settings = "extension=missing\ndisplay_errors=1\ndisplay_startup_errors=1\nerror_log=$this->folder/log";
-		file_put_contents("$this->folder/warning.ini", $settings);
-		$this->assertSame("data\n", $this->app->console('redislock', 'run', 'warning', 'echo', 'data'));
+		file_put_contents($ini = Php::scanFolder() . '/warning.ini', $settings);
+		try {
+			$this->assertSame("data\n", $this->app->console('redislock', 'run', 'warning', 'echo', 'data'));
+		} finally {
+			unlink($ini);
+		}
 		$this->assertStringContainsString('missing', (string) file_get_contents("$this->folder/log"));
 	}
 

@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests\Support;
 
+use RedisLock\Tests\Support\Php;
 use RuntimeException;
 
 /** A process that a test has started. It ends with the test, whatever happens. */
@@ -35,12 +36,11 @@ final class Process
 	/**
 	 * Runs code in the application, with the polyfill instead of the extension.
 	 *
-	 * @param list<string> $php
 	 * @param array<string, string> $environment
 	 */
-	public static function withPolyfill(array $php, string $code, array $environment): self
+	public static function withPolyfill(string $code, array $environment): self
 	{
-		array_splice($php, array_key_first(preg_grep('~/redislock\.so$~', $php)) - 1, 2);
+		$php = Php::without('redislock');
 		$load = 'require ' . var_export(dirname(__DIR__, 3) . '/session/tests/polyfill.inc', true) . ';';
 		$command = [...$php, '-r', "extension_loaded('redislock') && exit(9); $load" . self::EVALUATE, $code];
 		return new self($command, $_SERVER['TEST_APPLICATION'], $environment + getenv());

@@ -3,6 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests\Faults;
 
+use RedisLock\Tests\Support\Environment;
+
 /** Stands between a worker and its database, and can hold back the worker's packets. It works only in pump(). */
 final class Relay
 {
@@ -24,7 +26,7 @@ final class Relay
 
 	public function __construct(private readonly string $server)
 	{
-		mkdir($folder = getenv('REDISLOCK_DATABASE_FOLDER') . '/' . bin2hex(random_bytes(3)));
+		mkdir($folder = Environment::folder() . '/' . bin2hex(random_bytes(3)));
 		$this->socket = "$folder/" . basename($server);
 		$this->listener = stream_socket_server("unix://$this->socket");
 	}

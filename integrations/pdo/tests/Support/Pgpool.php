@@ -6,6 +6,8 @@ namespace RedisLock\Pdo\Tests\Support;
 use Closure;
 use PDO;
 use PDOException;
+use RedisLock\Tests\Support\Databases;
+use RedisLock\Tests\Support\Environment;
 use RuntimeException;
 
 /** Pgpool-II before the PostgreSQL of with-database and a new standby. The standby gets all reads that it can take. */
@@ -22,19 +24,20 @@ final class Pgpool
 
 	public function __construct()
 	{
-		$this->folder = $folder = dirname(getenv('REDISLOCK_DATABASE_FOLDER'));
+		$this->folder = $folder = Databases::parameters('pgsql')['host'];
+		Environment::requireProgram('pgpool');
 		$data = "$folder/standby-" . bin2hex(random_bytes(4));
 		$copy = ['pg_basebackup', '-h', $folder, '-U', 'redislock', '-D', $data, '-R', '-N', '-c', 'fast'];
 		if (proc_close($this->start($copy)) !== 0) {
 			throw new RuntimeException(file_get_contents("$folder/pgpool.log"));
 		}
 		// A standby does not start with fewer connections than its primary.
-		$connections = (new PDO(getenv('REDISLOCK_PGSQL_DSN')))->query('SHOW max_connections')->fetchColumn();
+		$connections = (new PDO(Databases::dsn('pgsql')))->query('SHOW max_connections')->fetchColumn();
 		$this->processes['standby'] = $this->start(
 			['postgres', '-D', $data, '-p', '5433', '-k', $folder, '-h', '', '-F', '-N', $connections],
 		);
-		$this->standby = $this->await(fn () => new PDO(getenv('REDISLOCK_PGSQL_DSN') . ';port=5433'));
-		$this->dsn = getenv('REDISLOCK_PGSQL_DSN') . ';port=5434';
+		$this->standby = $this->await(fn () => new PDO(Databases::dsn('pgsql') . ';port=5433'));
+		$this->dsn = Databases::dsn('pgsql') . ';port=5434';
 	}
 
 	/** Starts the proxy, or restarts it with other settings. */

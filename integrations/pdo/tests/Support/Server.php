@@ -5,8 +5,10 @@ namespace RedisLock\Pdo\Tests\Support;
 
 use PDO;
 use RedisLock\Pdo\Schema;
+use RedisLock\Tests\Support\Databases;
+use RedisLock\Tests\Support\Environment;
 
-/** One of the databases that with-database has started, or a new SQLite file for every test. */
+/** One of the database servers of the tests, or a new SQLite file for every test. */
 final class Server
 {
 	public const DRIVERS = ['pgsql', 'mysql', 'sqlite'];
@@ -21,9 +23,8 @@ final class Server
 	public static function fresh(string $driver): self
 	{
 		$server = new self($driver, match ($driver) {
-			'pgsql' => self::environment('REDISLOCK_PGSQL_DSN'),
-			'mysql' => self::environment('REDISLOCK_MYSQL_DSN'),
-			'sqlite' => 'sqlite:' . self::environment('REDISLOCK_DATABASE_FOLDER') . '/' . bin2hex(random_bytes(6)) . '.sqlite',
+			'pgsql', 'mysql' => Databases::dsn($driver),
+			'sqlite' => 'sqlite:' . Environment::folder() . '/' . bin2hex(random_bytes(6)) . '.sqlite',
 		});
 		$pdo = $server->connect();
 		if ($driver === 'sqlite') {
@@ -54,11 +55,5 @@ final class Server
 	public static function all(): array
 	{
 		return array_combine(self::DRIVERS, array_map(static fn (string $driver) => [$driver], self::DRIVERS));
-	}
-
-	private static function environment(string $name): string
-	{
-		$value = getenv($name);
-		return is_string($value) && $value !== '' ? $value : throw new \RuntimeException("$name is not set: use integrations/pdo/test");
 	}
 }

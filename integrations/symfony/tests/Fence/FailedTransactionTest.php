@@ -16,6 +16,7 @@ use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Schema;
 use RedisLock\Symfony\Tests\Support\Folder;
+use RedisLock\Tests\Support\Environment;
 use Throwable;
 
 /** What the application sees, and what stays behind, when a transaction fails or is refused. */
@@ -63,7 +64,7 @@ final class FailedTransactionTest extends FenceTestCase
 		$reader = new PDO("sqlite:$path");
 		$reader->exec('CREATE TABLE seats (n INT)');
 		Schema::create($reader);
-		Shop::export(['BUSY_URL' => Shop::url("sqlite:$path")]);
+		Environment::export(['BUSY_URL' => Shop::url("sqlite:$path")]);
 		$shop = $this->shop('sqlite', [
 			'connections' => ['busy' => ['url' => '%env(BUSY_URL)%', 'logging' => $logging]],
 			'redislock' => ['fence_connections' => ['busy']],

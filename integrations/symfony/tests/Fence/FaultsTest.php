@@ -14,6 +14,8 @@ use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Fence\App\Increment;
 use RedisLock\Symfony\Tests\Fence\App\Kernel;
 use RedisLock\Symfony\Tests\Support\Folder;
+use RedisLock\Tests\Support\Environment;
+use RedisLock\Tests\Support\Php;
 use Symfony\Component\Messenger\Envelope;
 
 /** Ordinary handlers lose their lock while they talk to the database. TEST_RACE_JOBS makes the race longer. */
@@ -99,7 +101,8 @@ final class FaultsTest extends TestCase
 		$arguments = ['messenger:consume', 'async', '--sleep=0.02', '--quiet'];
 		$current = self::program($settings, $arguments);
 
-		Shop::export($current[2] + ['DATABASE_URL' => Shop::urlOf($database->settings()), 'REDISLOCK_DSN' => '']);
+		$url = Shop::urlOf($database->settings());
+		Environment::export($current[2] + ['DATABASE_URL' => $url, 'REDISLOCK_DSN' => '']);
 		($kernel = new Kernel())->boot();
 		$queue = $kernel->getContainer()->get('test.service_container')->get('messenger.transport.async');
 		$queue->setup();
@@ -129,10 +132,8 @@ final class FaultsTest extends TestCase
 	{
 		static $folder = null;
 		$folder ??= Folder::make('faults');
-		$command = Shop::command('counter-worker.php', ...$arguments);
-		if ($release !== null) {
-			$command = preg_replace('~^extension=.*/redislock\.so$~', "extension=$release/redislock.so", $command);
-		}
+		$php = $release === null ? Php::command() : Php::withBuildIn($release);
+		$command = [...$php, __DIR__ . '/App/counter-worker.php', ...$arguments];
 		return [$command, $folder, [
 			'APP_FOLDER' => $folder,
 			// The release is among the settings so that it gets a container of its own.

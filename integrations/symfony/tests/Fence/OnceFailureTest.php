@@ -13,6 +13,8 @@ use RedisLock\Symfony\Tests\Fence\Webhook\Entity\Receipt;
 use RedisLock\Symfony\Tests\Fence\Webhook\Entity\Wallet;
 use RedisLock\Symfony\Tests\Fence\Webhook\WebhookTestCase;
 use RedisLock\Symfony\Tests\Support\Eventually;
+use RedisLock\Tests\Support\Databases;
+use RedisLock\Tests\Support\Php;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Console\Input\StringInput;
 use Symfony\Component\Console\Output\NullOutput;
@@ -210,15 +212,14 @@ final class OnceFailureTest extends WebhookTestCase
 			$db->exec('UPDATE wallets SET cents = 1 WHERE id = 1');
 			$db->rollBack();
 			PHP;
-		$dsn = preg_replace('/dbname=\w+/', 'dbname=webhook', getenv('REDISLOCK_' . strtoupper($driver) . '_DSN'));
+		$dsn = preg_replace('/dbname=\w+/', 'dbname=webhook', Databases::dsn($driver));
 		[$advantage, $waiting] = $driver === 'pgsql'
 			? ["SET deadlock_timeout = '10min'", 'SELECT 1 FROM pg_locks WHERE NOT granted']
 			: [
 				'INSERT INTO receipts (id) VALUES (' . implode('), (', range(1, 50)) . ')',
 				"SELECT 1 FROM information_schema.processlist WHERE info = 'UPDATE wallets SET cents = 1 WHERE id = 1'",
 			];
-		$php = array_slice(Shop::command(''), 0, -1);
-		$rival = proc_open([...$php, '-r', $script, $dsn, $advantage], [], $pipes);
+		$rival = proc_open([...Php::command(), '-r', $script, $dsn, $advantage], [], $pipes);
 		Eventually::true('the rival waits', fn () => $this->column($waiting) !== []);
 		return $rival;
 	}

@@ -8,6 +8,7 @@ use PHPUnit\Framework\Attributes\Group;
 use RedisLock\Pdo\Tests\Promise\Application;
 use RedisLock\Pdo\Tests\Promise\SetUps;
 use RedisLock\Pdo\Tests\Promise\TestsThePromise;
+use RedisLock\Tests\Support\Databases;
 
 require_once __DIR__ . '/../../../pdo/tests/Promise/load.php';
 
@@ -20,7 +21,7 @@ final class PromiseTest extends FenceTestCase
 	{
 		$connection = [];
 		if (SetUps::of($driver)[$this->providedData()[1]]->hasReplica) {
-			$version = (new PDO(getenv('REDISLOCK_' . strtoupper($driver) . '_DSN')))->query('SELECT version()');
+			$version = (new PDO(Databases::dsn($driver)))->query('SELECT version()');
 			$connection = [
 				'driver' => "pdo_$driver",
 				'server_version' => preg_replace('/^PostgreSQL (\S+).*/', '$1', $version->fetchColumn()),

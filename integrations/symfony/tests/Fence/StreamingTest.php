@@ -10,6 +10,7 @@ use PHPUnit\Framework\Attributes\Group;
 use RedisLock\Pdo\Dialect\Sql;
 use RedisLock\Pdo\Tests\Promise\SetUps;
 use RedisLock\Symfony\Writes\StreamedResult;
+use RedisLock\Tests\Support\Databases;
 
 require_once __DIR__ . '/../../../pdo/tests/Promise/load.php';
 
@@ -63,7 +64,7 @@ final class StreamingTest extends FenceTestCase
 	public function testOurQueriesAreOnlyPreparedWherePhpCouldOtherwiseCrash(): void
 	{
 		$options = [PDO::ATTR_PREFETCH => 0, PDO::ATTR_EMULATE_PREPARES => true];
-		$pdo = new PDO(getenv('REDISLOCK_PGSQL_DSN'), options: $options);
+		$pdo = new PDO(Databases::dsn('pgsql'), options: $options);
 		// The first query finds out whether the connection streams.
 		Sql::rows($pdo, self::READ);
 		$isPrepared = Sql::rows($pdo, 'SELECT name FROM pg_prepared_statements') !== [];

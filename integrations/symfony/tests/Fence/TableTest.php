@@ -27,12 +27,9 @@ final class TableTest extends FenceTestCase
 	}
 
 	/** What bin/console redislock doctor says about the database. */
-	private static function doctor(Shop $shop): string
+	private static function doctor(): string
 	{
-		// The tool is another PHP process, which gets the extension from php.ini.
-		preg_match('~^extension=.*/redislock\.so$~m', (string) getenv('REDISLOCK_PHP_OPTIONS'), $extension);
-		file_put_contents("$shop->folder/redislock.ini", $extension[0]);
-		$command = ['env', "PHP_INI_SCAN_DIR=:$shop->folder", ...Shop::command('console.php', 'redislock', 'doctor')];
+		$command = Shop::command('console.php', 'redislock', 'doctor');
 		$process = proc_open($command, [1 => ['pipe', 'w'], ['redirect', 1]], $pipes);
 		$output = (string) stream_get_contents($pipes[1]);
 		proc_close($process);
@@ -93,10 +90,10 @@ final class TableTest extends FenceTestCase
 	public function testDoctorExaminesTheTable(): void
 	{
 		$shop = $this->shop('sqlite', self::LISTED);
-		$this->assertStringNotContainsString('database default', self::doctor($shop));
+		$this->assertStringNotContainsString('database default', self::doctor());
 		self::store($shop, 'a', -10);
-		$this->assertStringContainsString('the fencing token recorded for "a" lies in the future', self::doctor($shop));
+		$this->assertStringContainsString('the fencing token recorded for "a" lies in the future', self::doctor());
 		$shop->dropTables('redislock_fences');
-		$this->assertStringContainsString('redislock_fences was not found', self::doctor($shop));
+		$this->assertStringContainsString('redislock_fences was not found', self::doctor());
 	}
 }

@@ -9,6 +9,9 @@ use ReflectionClass;
 use RuntimeException;
 use RedisLock\Symfony\Tests\App\Kernel;
 use RedisLock\Symfony\Tests\App\Wired;
+use RedisLock\Tests\Support\Databases;
+use RedisLock\Tests\Support\Environment;
+use RedisLock\Tests\Support\Php;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
 /** The application in this process, and its workers in others. */
@@ -28,19 +31,15 @@ final class App
 		static $folder = null;
 		$this->folder = $folder ??= Folder::make('app');
 		@unlink("$folder/log");
-		$dsn = getenv('REDISLOCK_PGSQL_DSN') ?: throw new RuntimeException('these tests need a PostgreSQL: run integrations/symfony/test');
-		$this->pdo = new PDO($dsn);
+		$this->pdo = new PDO(Databases::dsn('pgsql'));
 		$this->pdo->exec('CREATE TABLE IF NOT EXISTS record (id SERIAL PRIMARY KEY, pid INTEGER NOT NULL, label TEXT NOT NULL, what TEXT NOT NULL, fence BIGINT)');
-		foreach ([
+		Environment::export([
 			'APP_FOLDER' => $folder,
 			'APP_SETTINGS' => json_encode($settings, JSON_THROW_ON_ERROR),
 			'AUTOLOAD' => dirname((string) (new ReflectionClass(ClassLoader::class))->getFileName(), 2) . '/autoload.php',
 			'REDISLOCK_DSN' => $redis->dsn,
-			'PGHOST' => preg_replace('/^pgsql:host=([^;]+);.*$/', '$1', $dsn),
-		] as $name => $value) {
-			putenv("$name=$value");
-			$_ENV[$name] = $_SERVER[$name] = $value;
-		}
+			'PGHOST' => Databases::parameters('pgsql')['host'],
+		]);
 		$this->kernel = new Kernel();
 		$this->kernel->boot();
 		$wired = $this->kernel->getContainer()->get(Wired::class);
@@ -168,7 +167,6 @@ final class App
 	/** @return list<string> */
 	private function command(string ...$arguments): array
 	{
-		$options = explode("\n", (string) getenv('REDISLOCK_PHP_OPTIONS'));
-		return ['setpriv', '--pdeathsig', 'KILL', PHP_BINARY, ...$options, dirname(__DIR__) . '/App/console.php', ...$arguments];
+		return [...Php::command(), dirname(__DIR__) . '/App/console.php', ...$arguments];
 	}
 }

@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Support;
 
 use RedisLock\Client;
+use RedisLock\Tests\Support\RedisServers;
 use RuntimeException;
 
 /** A redis-server of the tests' own, on a unix socket. It ends with this process, whatever happens to it. */
@@ -50,7 +51,7 @@ final class Redis
 	{
 		$log = ['file', $this->folder . '/log', 'a'];
 		$this->process = proc_open(
-			['setpriv', '--pdeathsig', 'KILL', 'redis-server', '--port', '0', '--unixsocket', $this->folder . '/redis.sock', '--dir', $this->folder, '--save', '', '--appendonly', 'no'],
+			['setpriv', '--pdeathsig', 'KILL', RedisServers::program(), '--port', '0', '--unixsocket', $this->folder . '/redis.sock', '--dir', $this->folder, '--save', '', '--appendonly', 'no'],
 			[['file', '/dev/null', 'r'], $log, $log],
 			$pipes,
 		) ?: throw new RuntimeException('redis-server does not start');

@@ -3,6 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Support;
 
+use RedisLock\Tests\Support\Databases;
+use RedisLock\Tests\Support\Php;
 use RuntimeException;
 
 /** A folder with a clone of this repository, in which somebody follows the documentation. */
@@ -37,8 +39,7 @@ final class Skeleton
 	/** PHP has the extension from now on. */
 	public function load(): void
 	{
-		preg_match('~^extension=.*/redislock\.so$~m', (string) getenv('REDISLOCK_PHP_OPTIONS'), $extension);
-		$this->php($extension[0]);
+		$this->php('extension=' . Php::fileOf('redislock'));
 	}
 
 	/** PHP does not have the extension from now on. */
@@ -143,11 +144,11 @@ final class Skeleton
 	 */
 	private function environment(): array
 	{
-		preg_match('/host=([^;]+);/', (string) getenv('REDISLOCK_PGSQL_DSN'), $host);
+		$host = Databases::parameters('pgsql')['host'];
 		return [
 			'-u', 'APP_FOLDER', '-u', 'APP_SETTINGS', '-u', 'APP_DEBUG',
 			"PATH=$this->folder/bin:" . getenv('PATH'),
-			'DATABASE_URL=postgresql://redislock@localhost/shop?serverVersion=15&host=' . $host[1],
+			'DATABASE_URL=postgresql://redislock@localhost/shop?serverVersion=15&host=' . $host,
 			"REDISLOCK_DSN={$this->redis->dsn}",
 			'COMPOSER_ALLOW_SUPERUSER=1',
 			'COMPOSER_NO_INTERACTION=1',

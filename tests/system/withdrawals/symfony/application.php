@@ -9,6 +9,7 @@ use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
 use Psr\Log\NullLogger;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
 use RedisLock\Symfony\Tests\Fence\Shop;
+use RedisLock\Tests\Support\Environment;
 use RedisLock\Tests\Withdrawals\Teller;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
@@ -67,7 +68,7 @@ abstract class Kernel extends BaseKernel
 	public function consume(): void
 	{
 		$database = json_decode(getenv('TEST_DATABASE'), true);
-		Shop::export([
+		Environment::export([
 			'DATABASE_URL' => Shop::urlOf($database),
 			'DATABASE_TIMEOUT' => (string) ($database['options'][\PDO::ATTR_TIMEOUT] ?? 60),
 			'QUEUE_URL' => Shop::urlOf(json_decode(getenv('TEST_QUEUE'), true)),

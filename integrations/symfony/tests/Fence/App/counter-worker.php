@@ -5,6 +5,7 @@ namespace RedisLock\Symfony\Tests\Fence\App;
 
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Fence\Shop;
+use RedisLock\Tests\Support\Environment;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
@@ -18,7 +19,7 @@ foreach (getenv('TEST_RELEASE') ? ['Symfony', 'Pdo'] : [] as $package) {
 	$folder = getenv('TEST_RELEASE') . '/integrations/' . strtolower($package);
 	$loader->setPsr4("RedisLock\\$package\\", "$folder/src");
 }
-Shop::export([
+Environment::export([
 	'DATABASE_URL' => Shop::urlOf(json_decode(getenv('TEST_DATABASE'), true)),
 	'REDISLOCK_DSN' => 'redislock://127.0.0.1:' . getenv('TEST_LOCK_PORT'),
 ]);

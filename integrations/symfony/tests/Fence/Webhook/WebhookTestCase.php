@@ -16,6 +16,8 @@ use RedisLock\Symfony\Tests\Fence\FenceTestCase;
 use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Tests\Support\Databases;
+use RedisLock\Tests\Support\Environment;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
@@ -46,11 +48,11 @@ abstract class WebhookTestCase extends FenceTestCase
 		$folder ??= Folder::make('webhook');
 		$dsn = "sqlite:$folder/webhook.sqlite";
 		if ($driver !== 'sqlite') {
-			$server = getenv('REDISLOCK_' . strtoupper($driver) . '_DSN');
+			$server = Databases::dsn($driver);
 			$exists[$driver] ??= (new PDO($server))->exec('CREATE DATABASE webhook');
 			$dsn = preg_replace('/dbname=\w+/', 'dbname=webhook', $server);
 		}
-		Shop::export([
+		Environment::export([
 			'APP_FOLDER' => $folder,
 			'AUTOLOAD' => Shop::autoloader(),
 			'REDISLOCK_DSN' => Redis::shared()->dsn,

@@ -1,0 +1,9 @@
+<?php
+
+declare(strict_types=1);
+
+use RedisLock\Tests\Support\Environment;
+
+Environment::requireExtensions('pcntl', 'posix', 'pdo_sqlite');
+// Now, because the process that deletes it would keep a test's connections open.
+Environment::folder();
