@@ -57,8 +57,9 @@ runs_call_every_package() (
 )
 
 # For the checks of the tree: the jobs of each workflow have each group of its script once, and a release needs both.
-workflows_cover_the_runs() {
+workflows_cover_the_runs() (
 	local pair workflow script job nightly='uses: ./.github/workflows/nightly-groups.yml'
+	unset TEST_LONG
 	for pair in ci:run nightly-groups:nightly; do
 		workflow=${pair%:*}.yml script=.ci/${pair#*:}
 		differences "in no job of $workflow" "repeated in $workflow, or not part of $script" <("$root/$script" --list) \
@@ -70,7 +71,7 @@ workflows_cover_the_runs() {
 	for job in tests nightly; do
 		job_has release.yml release "needs: .*\b$job\b.*" || echo "the release does not wait for the job $job"
 	done
-}
+)
 
 # job_has WORKFLOW JOB PATTERN: whether a whole line of that job matches, apart from its indentation.
 job_has() { grep -qxE " *$3" <(sed -n "/^  $2:/,/^  [a-z]/p" "$root/.github/workflows/$1"); }
