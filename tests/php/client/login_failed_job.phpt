@@ -4,6 +4,7 @@ A job that throws or exits after its connection has become idle releases its loc
 redislock
 --INI--
 redislock.idle_timeout=0.1
+opcache.jit=disable
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
 --FILE--
