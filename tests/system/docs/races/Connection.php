@@ -8,6 +8,7 @@ use Closure;
 use PDO;
 use PDOException;
 use PDOStatement;
+use RedisLock\Pdo\Dialect\MySql;
 
 /** A real connection that lets the test stop its process around each statement. */
 final class Connection extends PDO
@@ -34,7 +35,8 @@ final class Connection extends PDO
 	public function exec(string $statement): int|false
 	{
 		// The guard sends these often, to ask SQLite for its state. Stops there would only repeat other schedules.
-		if (in_array($statement, ['BEGIN', 'ROLLBACK'], true)) {
+		// A stop at a rollback would also delay the report of an error until the rival that caused it has ended.
+		if (in_array($statement, ['BEGIN', 'ROLLBACK', MySql::ROLLBACK], true)) {
 			return parent::exec($statement);
 		}
 		return $this->step($statement, fn () => parent::exec($statement));
