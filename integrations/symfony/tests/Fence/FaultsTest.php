@@ -61,6 +61,13 @@ final class FaultsTest extends TestCase
 		}
 	}
 
+	public function testASuccessorThatFindsTheLockHeldIsDropped(): void
+	{
+		$sweep = new Sweep($database = new CounterDatabase('mysql'), self::program());
+		$this->assertSame("done\ndone\n", $sweep->contend('fenceWrites'));
+		$this->assertSame([1, 0], [$database->committed(), $database->lost()]);
+	}
+
 	#[DataProvider('servers')]
 	public function testAHolderThatPausesBeforeItsWriteDoesNotBlockItsSuccessor(string $kind): void
 	{

@@ -9,7 +9,9 @@ use RedisLock\Tests\Support\Environment;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
+use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 use Symfony\Component\Messenger\Transport\InMemory\InMemoryTransport;
 use Symfony\Component\Messenger\Worker;
 
@@ -32,6 +34,10 @@ $kernel->boot();
 $services = $kernel->getContainer()->get('test.service_container');
 $events = $services->get('event_dispatcher');
 $events->addListener(WorkerRunningEvent::class, static fn (WorkerRunningEvent $event) => $event->getWorker()->stop());
+// Each in-memory transport counts from 1. A message with the holder's ID would pass for a redelivery, which is kept.
+$events->addListener(WorkerMessageReceivedEvent::class, static function (WorkerMessageReceivedEvent $event): void {
+	$event->addStamps(new TransportMessageIdStamp(bin2hex(random_bytes(8))));
+});
 $events->addListener(WorkerMessageFailedEvent::class, static function (WorkerMessageFailedEvent $event): void {
 	for ($cause = $event->getThrowable(); $cause->getPrevious() !== null;) {
 		$cause = $cause->getPrevious();
