@@ -61,23 +61,14 @@ final class Sweep
 		return $this->relay?->roundTrips - $trips;
 	}
 
-	/** Runs the successor while the holder still has the lock, which only happens by chance in a trial. */
-	public function contend(string $job): string
+	/** Pauses the holder after its read. The successor must finish meanwhile. */
+	public function overtakeBeforeTheWrite(string $job, bool $holderLosesLock = true): string
 	{
 		$this->holder->tell($job);
 		$this->until(fn () => $this->holder->hasSaid('read'));
-		$this->successor->tell($job);
-		$this->until(fn () => $this->finishes($this->successor));
-		$this->until(fn () => $this->finishes($this->holder));
-		return $this->successor->output() . $this->holder->output();
-	}
-
-	/** Pauses the holder after its read. The successor must commit meanwhile. */
-	public function overtakeBeforeTheWrite(string $job): string
-	{
-		$this->holder->tell($job);
-		$this->until(fn () => $this->holder->hasSaid('read'));
-		$this->redis->connect()->must('FLUSHALL');
+		if ($holderLosesLock) {
+			$this->redis->connect()->must('FLUSHALL');
+		}
 		$this->successor->tell($job);
 		$this->until(fn () => $this->finishes($this->successor));
 		$this->until(fn () => $this->finishes($this->holder));

@@ -64,7 +64,7 @@ final class FaultsTest extends TestCase
 	public function testASuccessorThatFindsTheLockHeldIsDropped(): void
 	{
 		$sweep = new Sweep($database = new CounterDatabase('mysql'), self::program());
-		$this->assertSame("done\ndone\n", $sweep->contend('fenceWrites'));
+		$this->assertSame("done\ndone\n", $sweep->overtakeBeforeTheWrite('fenceWrites', holderLosesLock: false));
 		$this->assertSame([1, 0], [$database->committed(), $database->lost()]);
 	}
 
