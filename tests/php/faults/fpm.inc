@@ -32,10 +32,10 @@ final class Fpm
 	 *
 	 * @param string $code what each request runs; shared.inc is loaded
 	 * @param array<string, string> $settings of the pool
+	 * @param string|null $options PHP's command line options; null: those of this test
 	 */
-	public function __construct(string $code, array $settings = [])
+	public function __construct(string $code, array $settings = [], ?string $options = null)
 	{
-		$command = php_command();
 		$this->folder = rtrim(sys_get_temp_dir(), '/') . '/redislock-' . getmypid() . '-' . bin2hex(random_bytes(4));
 		mkdir($this->folder, 0700) || throw new RuntimeException("cannot make $this->folder");
 		file_put_contents("$this->folder/request.php", '<?php require_once ' . var_export(__DIR__ . '/../include/shared.inc', true) . "; $code");
@@ -46,7 +46,7 @@ final class Fpm
 		}
 		file_put_contents("$this->folder/fpm.conf", $configuration);
 		// What php_command() has for the interpreter, the FPM of the same version takes as well.
-		$options = substr($command, strlen(escapeshellarg(PHP_BINARY)));
+		$options ??= substr(php_command(), strlen(escapeshellarg(PHP_BINARY)));
 		// FPM leaves the process group, so the shell must outlive a signal to that group and end it.
 		$this->process = proc_open(
 			['sh', '-c', 'trap : TERM INT HUP; dir=$1; ' . fpm_binary() . " $options -R -F -p \"\$dir\" -y \"\$dir/fpm.conf\" >>\"\$dir/log\" 2>&1 & read -r word; kill -QUIT \$!; kill -TERM \$!; wait; rm -rf \"\$dir\"", 'keep-fpm', $this->folder],

@@ -106,6 +106,7 @@ final class Kernel extends BaseKernel
 		}
 		if ($hasBus) {
 			$services->set(Handlers::class);
+			$services->set(Wallets::class)->public();
 		}
 	}
 }
