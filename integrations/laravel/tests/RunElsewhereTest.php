@@ -39,7 +39,8 @@ final class RunElsewhereTest extends RunTestCase
 		}
 		$fenced = Fenced::writes('counter:1')->waitFor(0);
 		$this->assertThrows(fn () => $fenced->run($this->addTooLate(...)), LostException::class);
-		$this->assertThrows(fn () => $fenced->run(fn () => $fenced->run($this->fail(...))), NotAcquiredException::class);
+		$again = fn () => $fenced->run($this->fail(...));
+		$this->assertThrows(static fn () => $fenced->run($again), NotAcquiredException::class);
 		$this->database->pdo->exec('UPDATE redislock_fences SET fence = fence - 1');
 		$this->assertSame(11, $fenced->run(self::add(...)));
 	}
@@ -49,13 +50,14 @@ final class RunElsewhereTest extends RunTestCase
 	public function testAFeatureTestNeedsNoExtension(bool $hasPolyfill): void
 	{
 		$this->useDatabase('mysql');
-		$polyfill = dirname(__DIR__, 2) . '/session/tests/polyfill.inc';
+		$polyfill = ['-d', 'auto_prepend_file=' . dirname(__DIR__, 2) . '/session/tests/polyfill.inc'];
 		$test = new Process(
-			[...Php::without('redislock'), ...$hasPolyfill ? ['-d', "auto_prepend_file=$polyfill"] : [], 'feature-test.php'],
+			[...Php::without('redislock'), ...$hasPolyfill ? $polyfill : [], 'feature-test.php'],
 			$_SERVER['TEST_APPLICATION'],
 			['TEST_DATABASE' => json_encode($this->database->settings())] + getenv(),
 		);
-		$this->assertSame([0, '200 422 1 503 200'], [$test->wait(), $test->output()]);
+		$busy = $hasPolyfill ? '409' : '500 names the polyfill';
+		$this->assertSame([0, "200 422 1 503 200 $busy"], [$test->wait(), $test->output()]);
 		$this->assertCounters(0, 0);
 	}
 
@@ -66,7 +68,8 @@ final class RunElsewhereTest extends RunTestCase
 			config(['database.default' => 'sqlite']);
 			$fenced = RedisLock\Laravel\Fenced::writes('a')->waitFor(0);
 			$add = fn () => DB::table('counters')->where('id', 1)->increment('n');
-			$overtake = fn () => (new PDO('sqlite:' . getenv('TEST_SQLITE')))->exec('UPDATE redislock_fences SET fence = fence + 1');
+			$other = new PDO('sqlite:' . getenv('TEST_SQLITE'));
+			$overtake = fn () => $other->exec('UPDATE redislock_fences SET fence = fence + 1');
 			foreach ([fn () => $fenced->run($add), fn () => [$add(), $overtake(), $add()], $add] as $work) {
 				echo rescue(fn () => $fenced->run($work), fn ($problem) => class_basename($problem), false), ' ';
 			}

@@ -24,7 +24,7 @@ use RedisLock\LostException;
 use RedisLock\Pdo\StaleFenceException;
 
 /**
- * Everyday code that calls Fenced::run(). It runs on MySQL or MariaDB, whose snapshots turn a mistake into a lost update.
+ * Everyday code that calls Fenced::run(). It runs on MySQL, whose snapshots turn a mistake into a lost update.
  * The tests that begin with "Warned" lose an update, as the manual says in bold.
  */
 final class RunInApplicationTest extends RunTestCase
@@ -39,7 +39,7 @@ final class RunInApplicationTest extends RunTestCase
 	{
 		$this->route(function (Counter $counter): int {
 			$this->addTenElsewhere();
-			return self::fenced(static fn (): int => DB::transaction(static fn (): int => self::add($counter->refresh())));
+			return self::fenced(static fn () => DB::transaction(static fn () => self::add($counter->refresh())));
 		});
 		$this->getJson('/1')->assertOk()->assertContent('11');
 		$this->assertCounters(11, 0);
@@ -80,7 +80,7 @@ final class RunInApplicationTest extends RunTestCase
 
 	public function testAFailedRequestLeavesNothingForTheNextOne(): void
 	{
-		$this->route(fn (): mixed => self::fenced(fn (): mixed => DB::transaction(fn (): mixed => match (request('how')) {
+		$this->route(fn () => self::fenced(fn () => DB::transaction(fn () => match (request('how')) {
 			'overtaken' => $this->addTooLate(),
 			'invalid' => [self::add(), request()->validate(['cents' => 'required'])],
 			default => self::add(),

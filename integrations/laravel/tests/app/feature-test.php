@@ -15,6 +15,7 @@ use Illuminate\Support\Facades\Queue;
 use Illuminate\Support\Facades\Route;
 use RedisLock\Laravel\Fenced;
 use RedisLock\LostException;
+use RedisLock\NotAcquiredException;
 use RedisLock\Pdo\Unfenced;
 
 require_once __DIR__ . '/vendor/autoload.php';
@@ -41,11 +42,13 @@ echo implode(' ', (new class ('statuses') extends TestCase {
 		$add = static fn () => tap(Counter::find(1), static fn (Counter $counter) => $counter->n++)->save();
 		Route::get('/', static function () use ($add): void {
 			try {
-				Fenced::writes('a')->run(static fn () => DB::transaction(static function () use ($add): void {
+				Fenced::writes('a')->waitFor(0)->run(static fn () => DB::transaction(static function () use ($add): void {
 					$add();
 					request()->validate(['cents' => 'integer']);
 					Queue::push(new ScriptedJob($add, []));
 				}));
+			} catch (NotAcquiredException) {
+				abort(409);
 			} catch (LostException) {
 				abort(503);
 			}
@@ -62,6 +65,10 @@ echo implode(' ', (new class ('statuses') extends TestCase {
 				Unfenced::run(static fn () => dispatch_sync(new ScriptedJob($add, [Fenced::writes('a')])));
 			}
 		});
-		return [...$seen, $this->getJson('/')->status(), $this->getJson('/')->status()];
+		$seen = [...$seen, $this->getJson('/')->status(), $this->getJson('/')->status()];
+		Cache::lock('a', 60)->get();
+		$busy = $this->getJson('/');
+		$hint = str_contains($busy->json('message'), 'redislock/polyfill') ? ['names the polyfill'] : [];
+		return [...$seen, $busy->status(), ...$hint];
 	}
 })->statuses());

@@ -55,7 +55,8 @@ final class FencedInFpmTest extends FenceTestCase
 				$answers[] = $web->get();
 			}
 		});
-		$this->assertSame([['StaleFenceException', 'handled'], ['200 1'], [11, 0]], [$fates, $answers, $shop->counters()]);
+		$this->assertSame(['StaleFenceException', 'handled'], $fates);
+		$this->assertSame([['200 1'], [11, 0]], [$answers, $shop->counters()]);
 	}
 
 	public function testRacingRequestsTakeTurnsOnMysql(): void
