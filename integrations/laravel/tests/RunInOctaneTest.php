@@ -9,6 +9,7 @@ use PHPUnit\Framework\Attributes\Group;
 use RedisLock\Laravel\Tests\Support\OctaneRequests;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\LostException;
+use Symfony\Component\HttpKernel\Exception\HttpException;
 
 #[Group('octane')]
 final class RunInOctaneTest extends RunTestCase
@@ -21,7 +22,7 @@ final class RunInOctaneTest extends RunTestCase
 		$this->assertSame(1, $run(self::add(...)));
 		$this->assertThrows(fn () => $run($this->addTooLate(...)), LostException::class);
 		$this->assertSame(12, $octane->send(self::add(...)));
-		$this->assertThrows(static fn () => $run(static fn () => abort(403, 'Forbidden')), message: 'Forbidden');
+		$this->assertThrows(static fn () => $run(static fn () => abort(403)), HttpException::class);
 		$this->assertTrue($octane->send(static fn () => Cache::lock('counter:1', 5)->get(static fn (): bool => true)));
 		$this->assertSame(13, $run(self::add(...)));
 	}
