@@ -16,7 +16,11 @@ use GuzzleHttp\Psr7\Request;
 
 $dsn = 'rediss://app@master.my-cache.abc123.euc1.cache.amazonaws.com:6379';
 $client = new RedisLock\Client($dsn, login: function (): string {
-	$credentials = CredentialProvider::defaultProvider()()->wait();
+	// This callback can run for each lock, so keep the provider, which remembers its credentials until they expire.
+	// Under PHP-FPM, also give it a cache that outlives the request, as ['credentials' => $cache].
+	static $provider;
+	$provider ??= CredentialProvider::defaultProvider();
+	$credentials = $provider()->wait();
 	$request = new Request('GET', 'http://my-cache/?Action=connect&User=app');
 	$signed = (new SignatureV4('elasticache', 'eu-central-1'))->presign($request, $credentials, '+15 minutes');
 	return substr((string) $signed->getUri(), strlen('http://'));
