@@ -5,11 +5,14 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\UnstartedJob;
+use App\Jobs\UnstartedListener;
 use App\Jobs\UpdateBalance;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Event;
 use Illuminate\Support\Facades\Queue;
 use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 use RedisLock\Pdo\Schema;
@@ -41,6 +44,20 @@ final class UniqueUntilProcessingTest extends QueueTestCase
 		$this->assertNotSame(0, $worker->wait(), $worker->output());
 		$this->assertStringContainsString('TimeoutExceededException', DB::table('failed_jobs')->sole()->exception);
 		$this->assertFree(self::uniqueName($job));
+	}
+
+	#[Group('since-12')]
+	public function testAListenerThatRunsOutOfTriesReleasesItsLock(): void
+	{
+		$this->assertTrue(Cache::lock('held', 600)->get());
+		Event::listen('changed', UnstartedListener::class);
+		event('changed');
+		event('changed');
+		$this->assertSame(1, $this->jobsInQueue());
+		$this->workUntilEmpty();
+		$this->assertSame(1, DB::table('failed_jobs')->count());
+		event('changed');
+		$this->assertSame(1, $this->jobsInQueue());
 	}
 
 	public function testAJobKeepsItsLockForItsRetry(): void

@@ -12,8 +12,8 @@ use WeakMap;
 /**
  * The delivered jobs that are unique until processing, and whose lock Laravel has not released yet.
  *
- * When such a job fails, Laravel assumes that it has started, and leaves its lock. But the job may have run out of tries
- * before that, or its middleware may have failed it, thrown or timed out.
+ * When such a job fails, Laravel assumes that it has started, and leaves its lock. But the job may have run out of
+ * tries before that, or its middleware may have failed it, thrown or timed out.
  *
  * @internal
  */
