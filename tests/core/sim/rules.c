@@ -1,6 +1,7 @@
 #include "rules.h"
 
 #include "cluster.h"
+#include "deadlines.h"
 #include "faults.h"
 #include "keeping.h"
 #include "profile.h"
@@ -29,6 +30,9 @@ static int acquisition_count;
 /* False if a node's clock was set: leases can end early then, and docs/guarantees.md promises only the fences. */
 static bool exclusive;
 
+/* When the lock last changed its master, or its slot was last being moved. */
+static int64_t moved_at;
+
 /* Tokens that were given back by whoever knew them. */
 static char given_back[SHARED][RL_TOKEN_MAX_CHOSEN];
 static size_t given_back_length[SHARED];
@@ -43,9 +47,11 @@ void rules_begin(void)
 	acquisition_count = 0;
 	given_back_count = 0;
 	exclusive = true;
+	moved_at = -1;
 	rules_progress_begin();
 	copies_begin();
 	holds_begin();
+	deadlines_begin();
 }
 
 void rules_clock_set(void)
@@ -178,11 +184,17 @@ void rules_moved(void)
 {
 	const store_key *key = node_lock(&node_all[cluster_home()]);
 
+	moved_at = sim_now;
 	rules_progress_delayed();
 	if (key != NULL) {
 		rules_progress_held(node_when_over(&node_all[cluster_home()], key->expires_ms));
 	}
 	rules_lock_changed();
+}
+
+bool rules_has_stayed(const node *master, int64_t since)
+{
+	return node_number(master) == cluster_home() && cluster_target() == cluster_home() && moved_at < since;
 }
 
 void rules_observe(process *process)
@@ -208,6 +220,12 @@ void rules_observe(process *process)
 	}
 }
 
+void rules_start_timing(process *process)
+{
+	process->operation_clock = process_clock(process);
+	process->operation_paused = process->paused_us;
+}
+
 void rules_operation_begins(process *process, operation_kind kind, int64_t wait_us, int of)
 {
 	operation *operation = &operation_all[operation_count];
@@ -217,8 +235,10 @@ void rules_operation_begins(process *process, operation_kind kind, int64_t wait_
 		.kind = kind, .client = process->id, .of = of, .started = sim_now, .wait_us = wait_us
 	};
 	process->operation = process->last_operation = operation_count++;
-	process->operation_clock = process_clock(process);
-	process->operation_paused = process->paused_us;
+	rules_start_timing(process);
+	if (kind == OPERATION_ACQUIRE) {
+		deadlines_call_begins(process, wait_us);
+	}
 	/* A signal before the call was dealt with before the call. */
 	process->signal = process->signal_forks = false;
 	if (kind == OPERATION_RELEASE || kind == OPERATION_ABANDON) {
@@ -248,17 +268,15 @@ static int64_t budget(const operation *operation, const rl_client *client)
 	}
 }
 
-static void check_time(const process *process, const operation *operation)
+void rules_check_time(const process *process, const char *call, int64_t most)
 {
 	int64_t took = process_clock(process) - process->operation_clock
 		- (process->paused_us - process->operation_paused);
 
-	int64_t most = budget(operation, &process->client);
-
 	/* Behind sentinels the last try is three waits: for them, for a connection, and for the answer. */
 	/* Under an event loop, a probe of a silent server is several waits, too. */
 	if (took > most + SLACK_US * (sim_profile.sentinels > 0 || sim_profile.scheduler ? 2 : 1)) {
-		sim_break("time: %s of c%d took %.3f ms, and its budget is %.3f ms", names[operation->kind], process->id,
+		sim_break("time: %s of c%d took %.3f ms, and its budget is %.3f ms", call, process->id,
 			(double) took / SIM_MS, (double) most / SIM_MS);
 	}
 }
@@ -311,12 +329,16 @@ static void check_renewal(const process *process, const operation *operation)
 static void check_release(const process *process, const operation *operation)
 {
 	/* What a server forgot meanwhile, nobody can tell; and who has the same token counts as the same owner. */
-	if (sim_profile.quorum || !exclusive || process->mixed || process->superseded || is_from_before_a_loss(process)
+	if (!exclusive || process->mixed || process->superseded || is_from_before_a_loss(process)
 			|| is_given_back((store_text) {process->granted, process->granted_length})) {
 		return;
 	}
 	if (operation->status == RL_OK && !operation->released) {
 		sim_break("release: c%d was told that it gave the lock back, and it did not", process->id);
+	}
+	/* On a quorum, "not its own" is the answer of a majority, whatever the other nodes did. */
+	if (sim_profile.quorum) {
+		return;
 	}
 	/* In a cluster it may have been that of an earlier operation, which a node had turned away. */
 	if (operation->status == RL_NO && operation->released && !sim_profile.cluster) {
@@ -447,7 +469,7 @@ void rules_operation_ends(process *process, rl_status status)
 	}
 	count(operation);
 	sim_mix((uint64_t) status);
-	check_time(process, operation);
+	rules_check_time(process, names[operation->kind], budget(operation, &process->client));
 	rules_progress_check(process);
 	if (operation->kind == OPERATION_ACQUIRE || operation->kind == OPERATION_ATTACH) {
 		if (status == RL_OK) {

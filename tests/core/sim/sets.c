@@ -1,5 +1,6 @@
 #include "sets.h"
 
+#include "deadlines.h"
 #include "profile.h"
 
 #include "rl_lock_set.h"
@@ -21,6 +22,7 @@ static const char names[NAMES + 1] = "abcdefgh";
 /* The last completed acquisition of each name. */
 static struct {
 	int64_t fence;
+	int64_t began;
 	int64_t at;
 	int64_t until; /* the end of its lease; 0 if it was given up */
 	int client;
@@ -58,24 +60,26 @@ static int name_of(const rl_lock *lock)
 	return lock->keys.lock.data[lock->keys.lock.length - 1] - names[0];
 }
 
-/* Checks exclusion and the order of fences. A cluster is exempt, because a failover may lose locks. */
+/* Checks exclusion and the order of fences. A failover may lose locks, but fences grow even then. */
 static void check_acquired(const process *process, const rl_lock *lock, int64_t began)
 {
 	const int name = name_of(lock);
 	const bool held = rl_lock_is_held(lock, &process->client);
+	const bool excludes = held && !(sim_profile.cluster && node_all[0].lost_at >= holders[name].began);
 
-	if (sim_profile.cluster || process->dead) {
+	if (process->dead) {
 		return;
 	}
-	if (held && holders[name].until > sim_now) {
+	if (excludes && holders[name].until > sim_now) {
 		sim_break("exclusion: c%d and c%d hold %c at the same time", process->id, holders[name].client, names[name]);
 	}
-	if (lock->fence <= holders[name].fence && (held || holders[name].at < began)) {
+	if (lock->fence <= holders[name].fence && (excludes || holders[name].at < began)) {
 		sim_break("fence: c%d got %lld for %c after c%d had got %lld", process->id, (long long) lock->fence,
 			names[name], holders[name].client, (long long) holders[name].fence);
 	}
 	if (held) {
 		holders[name].fence = lock->fence;
+		holders[name].began = began;
 		holders[name].at = sim_now;
 		holders[name].until = process_when(process, lock->valid_until);
 		holders[name].client = process->id;
@@ -87,8 +91,10 @@ static void use(process *process, rl_lock_set *set)
 	const int64_t lease_ms = sim_profile.lease_ms[process->id], began = sim_now;
 	const int64_t wait_ms = sim_chance(50) ? 0 : sim_spread(1, 10 * sim_profile.timeout_us / SIM_MS);
 	stopwatch watch = start(process, "acquire", set->count);
-	const rl_status status = rl_lock_set_acquire(set, &process->client, wait_ms, &process->error);
+	rl_status status;
 
+	deadlines_call_begins(process, wait_ms * SIM_MS);
+	status = rl_lock_set_acquire(set, &process->client, wait_ms, &process->error);
 	check_time(process, watch, "acquire", wait_ms * SIM_MS, ACQUIRE_TIMEOUTS);
 	sim_mix((uint64_t) status);
 	sim_counts[status == RL_OK ? SIM_ACQUIRED : status == RL_NO ? SIM_CONTENDED : SIM_FAILED]++;
