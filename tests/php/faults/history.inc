@@ -130,7 +130,9 @@ final class History
 		$remaining = $this->remaining($key, $run->time);
 		$run->holder = $remaining > 0.0 ? $this->held[$key]['token'] : null;
 		foreach ($run->commands as $i => $words) {
-			$this->follow($run, $words, ($run->commands[$i + 1][0] ?? '') === 'TIME', $remaining);
+			// A new fence begins with TIME, unless the script has already read the time for its deadline.
+			$next = array_slice($run->commands[$i + 1] ?? [], 0, 2);
+			$this->follow($run, $words, $next === ['TIME'] || $next === ['SET', side_key($key, 'fence')], $remaining);
 		}
 		if ($run->name === 'acquire' && $run->yes) {
 			$run->fence = $this->fences[$key] ?? null;
@@ -147,7 +149,7 @@ final class History
 	}
 
 	/** @param list<string> $words a command of the script */
-	private function follow(Run $run, array $words, bool $timeFollows, float $remaining): void
+	private function follow(Run $run, array $words, bool $fenceFollows, float $remaining): void
 	{
 		$key = $run->key;
 		if (($words[1] ?? '') !== $key) {
@@ -171,7 +173,7 @@ final class History
 				$until = $run->time + (int) $words[array_search('PX', $words, true) + 1] / 1000;
 				if (in_array('NX', $words, true)) {
 					// A fence is made only for a lock that was free.
-					if (!$timeFollows) {
+					if (!$fenceFollows) {
 						$remaining > -self::TOLERANCE || $this->problem($run, 'was refused a free lock');
 						$run->holder ??= $this->held[$key]['token'] ?? null;
 						return;
