@@ -68,11 +68,6 @@ final class Details
 	/** Each byte of a control character or of invalid UTF-8 becomes "?". */
 	private static function clean(string $text): string
 	{
-		return (string) preg_replace_callback(
-			'/[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -~]/',
-			fn (array $found): string => preg_match('/[^\p{Cc}\x{2028}-\x{202e}\x{2066}-\x{2069}]/u', $found[0]) === 1
-				? $found[0] : str_repeat('?', strlen($found[0])),
-			self::cut($text),
-		);
+		return Exceptions::printable(self::cut($text));
 	}
 }
