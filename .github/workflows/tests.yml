@@ -40,5 +40,15 @@ jobs:
           # The tests take the newest versions and have no lock files, so each run adds to the previous run's cache.
           key: composer-${{ inputs.command }}-${{ github.run_id }}
           restore-keys: composer-${{ inputs.command }}-
+      - name: Find the version of PHP
+        id: php
+        run: echo "version=$(apt-cache show --no-all-versions php8.2-dev | sed -n 's/^Version. //p')" >>"$GITHUB_OUTPUT"
+      - uses: actions/cache@v5
+        with:
+          path: ~/.cache/redislock/releases
+          # A job only builds the releases that it needs, and builds them again for each new version of PHP.
+          key: >-
+            releases ${{ inputs.command }} ${{ steps.php.outputs.version }}
+            ${{ hashFiles('tests/system/compatibility/releases*') }}
       - name: Test
         run: ${{ inputs.command }}
