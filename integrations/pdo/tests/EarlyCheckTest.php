@@ -1,0 +1,100 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use RedisLock\Pdo\Tests\Support\StoryTestCase;
+
+/** A switch of the schema, or to READ ONLY, would keep the commit from checking the writes before it. */
+final class EarlyCheckTest extends StoryTestCase
+{
+	protected static function stories(): iterable
+	{
+		$east = 'create the schema east';
+		yield 'a holder writes in both schemas' => [
+			self::SERVERS, $east, 'WRITE', 'SWITCH', 'WRITE', 'committed => 2',
+		];
+		yield 'a job can switch away from a schema without a fence table' => [
+			self::SERVERS, $east, 'other: DROP TABLE redislock_fences', 'SWITCH', 'WRITE', 'committed => 1',
+		];
+		yield 'the new schema has its own successors' => [
+			self::SERVERS, $east, 'successor in east', 'WRITE', 'SWITCH', 'WRITE => rejected', 'committed => 1',
+		];
+		yield 'so has the new schema of a caller\'s transaction' => [
+			self::SERVERS, $east, 'successor in east', 'caller: begin', 'WRITE', 'SWITCH', 'WRITE => rejected',
+		];
+		yield 'a job claims again after a script has switched' => [
+			self::SERVERS, $east, 'SWITCH; WRITE', 'WRITE', 'committed => 2',
+		];
+		yield 'such a script is checked in the previous schema' => [
+			self::SERVERS, $east, 'read', 'successor', 'SWITCH; WRITE => rejected', 'committed => 0',
+		];
+		yield 'a claim is not missed in a schema that never had it' => [
+			'pgsql', $east, 'read', 'next job', 'pdo: SWITCH', 'read', 'SET search_path = DEFAULT', 'WRITE',
+			'committed => 1',
+		];
+
+		$switches = [
+			'a switch' => [self::SERVERS, 'SWITCH'],
+			'set_config()' => ['pgsql', "SELECT set_config('search_path', 'east', true)"],
+			'READ ONLY' => ['pgsql', 'SET transaction_read_only = on'],
+		];
+		foreach ($switches as $title => [$drivers, $switch]) {
+			yield "a holder commits after $title, and its successor waits" => [
+				$drivers, $east, 'begin', 'WRITE', $switch, 'successor => waits', 'commit', 'committed => 1',
+			];
+			yield "a stale job is rejected at $title, and at its commit" => [
+				$drivers, $east, 'begin', 'WRITE', 'successor', "$switch => rejected", 'commit => rejected',
+				'committed => 0',
+			];
+			yield "a holder commits after a script with $title" => [
+				$drivers, $east, 'begin', "WRITE; $switch", 'successor => waits', 'commit', 'committed => 1',
+			];
+			yield "a stale script with $title is rejected" => [
+				$drivers, $east, 'begin', 'successor', "WRITE; $switch => rejected", 'commit => rejected',
+				'committed => 0',
+			];
+		}
+		foreach (['SWITCH', 'SET TRANSACTION READ ONLY'] as $switch) {
+			foreach (['ROLLBACK TO a', 'caller: ROLLBACK TO a'] as $rollBack) {
+				yield "the commit is checked after $rollBack has undone $switch" => [
+					'pgsql', $east, 'begin', 'WRITE', 'SAVEPOINT a', $switch, $rollBack, 'successor',
+					'commit => rejected', 'committed => 0',
+				];
+			}
+		}
+		yield 'a holder commits after a rollback that leaves it read-only' => [
+			'pgsql', 'begin', 'WRITE', 'SET TRANSACTION READ ONLY', 'SAVEPOINT a', 'ROLLBACK TO a', 'commit',
+			'committed => 1',
+		];
+		yield 'writes after an early check are checked in the new schema' => [
+			self::SERVERS, $east, 'begin', 'WRITE', 'SWITCH', 'WRITE', 'successor in east => waits', 'commit',
+			'committed => 2',
+		];
+		yield 'a script can choose the isolation level before it switches and writes' => [
+			'pgsql', 'begin', 'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SET search_path = public; WRITE',
+			'commit', 'committed => 1',
+		];
+		yield 'a second connection in another schema makes its own claim' => [
+			self::SERVERS, $east, 'second connection: pdo: SWITCH', 'begin', 'WRITE', 'checkEarly',
+			'second connection: read', 'commit', 'second connection: WRITE', 'committed => 2',
+		];
+		yield 'so does one whose neighbor has left the schema of its early check' => [
+			self::SERVERS, $east, 'second connection: pdo: SWITCH', 'begin', 'WRITE', 'SWITCH',
+			'second connection: read', 'commit', 'second connection: WRITE', 'committed => 2',
+		];
+		yield 'a second connection does not wait for that early check' => [
+			self::SERVERS, $east, 'begin', 'WRITE', 'SWITCH', 'second connection: read', 'commit',
+			'second connection: WRITE', 'committed => 2',
+		];
+		yield 'nor for a claim in the new schema' => [
+			self::SERVERS, $east, 'second connection: pdo: SWITCH', 'begin', 'WRITE', 'SWITCH', 'WRITE',
+			'second connection: read => refused',
+		];
+		yield 'a second connection learns of a successor after an early check has ended' => [
+			self::SERVERS, 'begin', 'WRITE', 'checkEarly', 'pdo: COMMIT', 'successor',
+			'second connection: read => rejected',
+		];
+	}
+}
