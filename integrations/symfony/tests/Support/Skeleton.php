@@ -54,10 +54,31 @@ final class Skeleton
 	/** Adds to php.ini, because composer has needs of its own, and `bin/console redislock` starts another PHP. */
 	private function php(string $settings): void
 	{
-		file_put_contents("$this->folder/bin/redislock.ini", "$settings\n");
+		file_put_contents("$this->folder/bin/redislock.ini", "$settings\n" . $this->opcacheSettings($settings));
 		$folders = escapeshellarg(getenv('PHP_INI_SCAN_DIR') . ":$this->folder/bin");
 		file_put_contents("$this->folder/bin/php", "#!/bin/sh\nexport PHP_INI_SCAN_DIR=$folders\nexec " . PHP_BINARY . " \"\$@\"\n");
 		chmod("$this->folder/bin/php", 0700);
+	}
+
+	/** Lets the many commands share the compiled code of their libraries, which otherwise takes most of each start. */
+	private function opcacheSettings(string $extensions): string
+	{
+		// Use a folder for each set of extensions, because OPcache stores the result of extension_loaded().
+		$cache = "$this->folder/opcache-" . hash('crc32', $extensions);
+		if (!is_dir($cache)) {
+			mkdir($cache);
+		}
+		// Leave out what the tests and Symfony rewrite, because OPcache misses a second change in the same second.
+		$changing = array_map(fn (string $name) => "$this->folder/*/$name/\n", ['config', 'src', 'tests', 'var']);
+		file_put_contents("$this->folder/not-cached", $changing);
+		return <<<INI
+			opcache.enable_cli=1
+			opcache.file_cache="$cache"
+			opcache.file_cache_only=1
+			opcache.file_cache_consistency_checks=0
+			opcache.blacklist_filename="$this->folder/not-cached"
+
+			INI;
 	}
 
 	/** Writes the file that a block begins with, or runs its commands. */
