@@ -114,5 +114,15 @@ final class CallersTransactionTest extends StoryTestCase
 		yield 'the floor rejects an old token at once' => [
 			'mysql', 'old job', 'a clean-up passes the token', 'caller: begin', 'WRITE => rejected',
 		];
+		yield 'that row does not reject its own token' => [
+			self::ALL, 'read', 'tenant job', 'caller: begin', 'WRITE', 'caller: commit', 'committed => 1',
+		];
+		yield 'it rejects an early check' => [
+			'pgsql', 'tenant job', 'begin', 'WRITE', 'successor without a prefix', 'SWITCH => rejected',
+		];
+		yield 'a connection that was dropped in a transaction does not fail a second one' => [
+			self::ALL, 'caller: BEGIN', 'read', 'pdo: ROLLBACK', 'drop the PDO object', 'second connection: WRITE',
+			'committed => 1',
+		];
 	}
 }

@@ -38,6 +38,7 @@ final class EarlyCheckTest extends StoryTestCase
 		$switches = [
 			'a switch' => [self::SERVERS, 'SWITCH'],
 			'set_config()' => ['pgsql', "SELECT set_config('search_path', 'east', true)"],
+			'a role' => ['mysql', 'SET ROLE NONE'],
 			'READ ONLY' => ['pgsql', 'SET transaction_read_only = on'],
 		];
 		foreach ($switches as $title => [$drivers, $switch]) {
@@ -95,6 +96,16 @@ final class EarlyCheckTest extends StoryTestCase
 		yield 'a second connection learns of a successor after an early check has ended' => [
 			self::SERVERS, 'begin', 'WRITE', 'checkEarly', 'pdo: COMMIT', 'successor',
 			'second connection: read => rejected',
+		];
+		yield 'a second connection in a transaction does not wait for an early check' => [
+			self::SERVERS, 'begin', 'WRITE', 'checkEarly', 'second connection: caller: begin',
+			'second connection: read', 'commit', 'committed => 1',
+		];
+		yield 'a job can switch before its first claim in a caller\'s transaction' => [
+			self::SERVERS, $east, 'caller: begin', 'SWITCH', 'WRITE', 'caller: commit', 'committed => 1',
+		];
+		yield 'a script can become read-only before its own commit' => [
+			'pgsql', "BEGIN; WRITE; SELECT set_config('transaction_read_only', 'on', true); COMMIT", 'committed => 1',
 		];
 	}
 }

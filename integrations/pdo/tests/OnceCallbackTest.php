@@ -60,5 +60,12 @@ final class OnceCallbackTest extends StoryTestCase
 		yield 'the application\'s own commit still chains' => [
 			'mysql', $chain, 'begin', 'WRITE', 'commit', 'WRITE', 'rollBack', 'committed => 1',
 		];
+		yield 'the callback can have a nested transaction' => [
+			self::SERVERS, 'begin', ['once', 'SAVEPOINT nested', 'WRITE', 'RELEASE SAVEPOINT nested'], 'commit',
+			'committed => 1',
+		];
+		yield 'it cannot end the nested transaction of once(), whose commit would then be the caller\'s' => [
+			self::SERVERS, 'begin', 'SAVEPOINT nested', ['once => ended', 'RELEASE SAVEPOINT nested'],
+		];
 	}
 }

@@ -1,0 +1,49 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use PDO;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\CleanUp;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Tests\Support\Job;
+use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Tests\Support\Php;
+
+/** The package must leave the transactions and the signals of its process as the application expects them. */
+final class LeftBehindTest extends TestCase
+{
+	/** An open transaction would keep the floor locked, and so block the first claim of every name. */
+	public function testACleanUpWithoutAutocommitLeavesNoTransactionOpen(): void
+	{
+		$server = Server::fresh('mysql');
+		$other = $server->connect();
+		(new FenceGuard($other))->claim('old', (time() - 100 * 86400) * 1_000_000);
+		(new FenceGuard($other))->claim('new', time() * 1_000_000);
+		$pdo = $server->connect();
+		$pdo->exec('SET autocommit = 0');
+		foreach ([1, 0] as $deleted) {
+			$this->assertSame([$deleted, false], [(new CleanUp($pdo))->run(), $pdo->inTransaction()]);
+		}
+		$names = $other->query('SELECT resource FROM redislock_fences ORDER BY 1')->fetchAll(PDO::FETCH_COLUMN);
+		$this->assertSame(['', 'new'], $names);
+	}
+
+	public function testAForkedChildThatExitsDoesNotRollBackItsParent(): void
+	{
+		$server = Server::fresh('pgsql');
+		$command = [...Php::command(), __DIR__ . '/Support/once_forks.php', $server->dsn];
+		$this->assertSame(0, proc_close(proc_open($command, [], $pipes)));
+		$this->assertSame(1, $server->connect()->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
+	}
+
+	/** Otherwise a worker's handlers would begin to run in the middle of its transactions. */
+	public function testAWriteDoesNotTurnAsynchronousSignalsOn(): void
+	{
+		$before = pcntl_async_signals(false);
+		(new Job(Server::fresh('sqlite')->connect(), 5))->run('UPDATE writes SET value = 1');
+		$this->assertFalse(pcntl_async_signals($before));
+	}
+}
