@@ -107,5 +107,19 @@ final class EarlyCheckTest extends StoryTestCase
 		yield 'a script can become read-only before its own commit' => [
 			'pgsql', "BEGIN; WRITE; SELECT set_config('transaction_read_only', 'on', true); COMMIT", 'committed => 1',
 		];
+		yield 'a job keeps its claim if a script also takes a role that cannot claim' => [
+			'pgsql', 'other: GRANT ALL ON writes TO pg_monitor', 'SET search_path = public; SET ROLE pg_monitor; WRITE',
+			'WRITE', 'committed => 2',
+		];
+		yield 'the release of a savepoint does not keep the successor out' => [
+			self::SERVERS, 'begin', 'WRITE', 'SAVEPOINT a', 'RELEASE SAVEPOINT a', 'successor', 'commit => rejected',
+		];
+		yield 'a claim in the new schema is not missed in the previous one after a reconnect' => [
+			self::SERVERS, $east, 'read', 'SWITCH', 'next job', 'read', 'connect: again', 'WRITE', 'committed => 1',
+		];
+		yield 'a stale job learns of its rejection under a role that it took unseen' => [
+			'pgsql', 'other: GRANT ALL ON writes TO pg_monitor', 'read', 'pdo: SET ROLE pg_monitor', 'begin', 'WRITE',
+			'successor', 'commit => rejected', 'job ends => rejected',
+		];
 	}
 }

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Tests;
 
 use PDO;
+use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\CleanUp;
 use RedisLock\Pdo\FenceGuard;
@@ -12,7 +13,7 @@ use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Tests\Support\Php;
 
-/** The package must leave the transactions and the signals of its process as the application expects them. */
+/** The package must leave no lock or transaction behind, and must not disturb the rest of its process. */
 final class LeftBehindTest extends TestCase
 {
 	/** An open transaction would keep the floor locked, and so block the first claim of every name. */
@@ -29,6 +30,35 @@ final class LeftBehindTest extends TestCase
 		}
 		$names = $other->query('SELECT resource FROM redislock_fences ORDER BY 1')->fetchAll(PDO::FETCH_COLUMN);
 		$this->assertSame(['', 'new'], $names);
+	}
+
+	/** Otherwise a holder that pauses there would block its successor. */
+	#[TestWith(['pgsql'])]
+	#[TestWith(['mysql'])]
+	public function testTheFenceRowIsFreeBetweenAnyTwoCalls(string $driver): void
+	{
+		$server = Server::fresh($driver);
+		$pdo = new class ($server->dsn) extends PDO {
+			public PDO $other;
+
+			public int $looks = 0;
+
+			public function exec(string $statement): int|false
+			{
+				$rows = parent::exec($statement);
+				$this->other->query('SELECT fence FROM redislock_fences FOR UPDATE NOWAIT')->fetchAll();
+				$this->looks++;
+				return $rows;
+			}
+		};
+		$pdo->other = $server->connect();
+		(new FenceGuard($pdo->other))->claim('a', 4);
+		$job = new Job($pdo, 5);
+		$job->run('UPDATE writes SET value = value + 1');
+		$job->transaction('UPDATE writes SET value = value + 1');
+
+		$this->assertGreaterThan(0, $pdo->looks);
+		$this->assertSame(2, $pdo->other->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
 	}
 
 	public function testAForkedChildThatExitsDoesNotRollBackItsParent(): void
