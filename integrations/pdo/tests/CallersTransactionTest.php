@@ -75,6 +75,11 @@ final class CallersTransactionTest extends StoryTestCase
 			self::ALL, 'caller: begin', 'read', 'second connection: read => refused', 'caller: commit',
 			'second connection: WRITE', 'committed => 1',
 		];
+		foreach (['fenceTransaction', 'inner job: read'] as $step) {
+			yield "it is still refused after $step" => [
+				self::SERVERS, 'caller: begin', 'read', $step, 'second connection: read => refused',
+			];
+		}
 		yield 'it is not refused after an end that the fence has not seen' => [
 			self::ALL, 'caller: BEGIN', 'read', 'pdo: COMMIT', 'second connection: WRITE', 'committed => 1',
 		];

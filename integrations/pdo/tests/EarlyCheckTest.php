@@ -121,5 +121,11 @@ final class EarlyCheckTest extends StoryTestCase
 			'pgsql', 'other: GRANT ALL ON writes TO pg_monitor', 'read', 'pdo: SET ROLE pg_monitor', 'begin', 'WRITE',
 			'successor', 'commit => rejected', 'job ends => rejected',
 		];
+		yield 'a claim on a second connection does not take its snapshot after that check' => [
+			'mysql', $east, 'second connection: pdo: SWITCH', 'begin', 'WRITE', 'SWITCH',
+			'second connection: caller: begin', 'second connection: SET @a = 1', 'commit',
+			'second connection: query: SELECT value FROM redislock.writes WHERE id = 1 => 1',
+		];
+		yield 'a script can end a read-only transaction' => ['pgsql', 'BEGIN READ ONLY', 'SELECT 1; ROLLBACK'];
 	}
 }

@@ -38,7 +38,7 @@ final class LeftBehindTest extends TestCase
 	public function testTheFenceRowIsFreeBetweenAnyTwoCalls(string $driver): void
 	{
 		$server = Server::fresh($driver);
-		$pdo = new class ($server->dsn) extends PDO {
+		$pdo = new class ($server->dsn, options: [PDO::ATTR_EMULATE_PREPARES => false]) extends PDO {
 			public PDO $other;
 
 			public int $looks = 0;
@@ -58,7 +58,18 @@ final class LeftBehindTest extends TestCase
 		$job->transaction('UPDATE writes SET value = value + 1');
 
 		$this->assertGreaterThan(0, $pdo->looks);
+		$this->assertEmpty($pdo->getAttribute(PDO::ATTR_EMULATE_PREPARES));
 		$this->assertSame(2, $pdo->other->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
+	}
+
+	/** Before PHP 8.4, PDO still reports that transaction. */
+	public function testOnceWorksAfterSqlHasEndedATransactionOnSqlite(): void
+	{
+		$pdo = Server::fresh('sqlite')->connect();
+		$pdo->beginTransaction();
+		$pdo->exec('COMMIT');
+		$once = static fn () => (new FenceGuard($pdo))->once('a', 5, 'id', static fn () => null);
+		$this->assertSame([true, false], [$once(), $once()]);
 	}
 
 	public function testAForkedChildThatExitsDoesNotRollBackItsParent(): void
