@@ -27,6 +27,12 @@ abstract class StoryTestCase extends TestCase
 		}
 	}
 
+	protected function tearDown(): void
+	{
+		// Close the story's sessions. A claim keeps its rejection, whose trace can refer back to the story.
+		gc_collect_cycles();
+	}
+
 	#[DataProvider('cases')]
 	public function testStory(string $driver, array $steps): void
 	{
