@@ -40,13 +40,14 @@ echo implode(' ', (new class ('statuses') extends TestCase {
 		RefreshDatabaseState::$migrated = true;
 		$this->setUp();
 		$add = static fn () => tap(Counter::find(1), static fn (Counter $counter) => $counter->n++)->save();
-		Route::get('/', static function () use ($add): void {
+		$work = static function () use ($add): void {
+			$add();
+			request()->validate(['cents' => 'integer']);
+			Queue::push(new ScriptedJob($add, []));
+		};
+		Route::get('/', static function () use ($work): void {
 			try {
-				Fenced::writes('a')->waitFor(0)->run(static fn () => DB::transaction(static function () use ($add): void {
-					$add();
-					request()->validate(['cents' => 'integer']);
-					Queue::push(new ScriptedJob($add, []));
-				}));
+				Fenced::writes('a')->waitFor(0)->run(static fn () => DB::transaction($work));
 			} catch (NotAcquiredException) {
 				abort(409);
 			} catch (LostException) {
