@@ -51,6 +51,18 @@ final class ClosedConnectionTest extends DatabaseTestCase
 		$this->assertNotSame($first, self::backend());
 	}
 
+	public function testAfterTheRollbackOfAStaleJobHasFoundItsSessionLost(): void
+	{
+		$first = self::backend();
+		DB::beginTransaction();
+		$this->terminate($first);
+		$this->collectReports();
+		DatabaseConnections::rollBackTo([]);
+		DatabaseConnections::markStale();
+		DatabaseConnections::refresh();
+		$this->assertNotSame($first, self::backend());
+	}
+
 	/** A worker closes all its connections after an interruption, but still runs the job's failed(). */
 	public function testAfterAnInterruption(): void
 	{

@@ -13,6 +13,7 @@ use Illuminate\Contracts\Events\ShouldHandleEventsAfterCommit;
 use Illuminate\Routing\Middleware\SubstituteBindings;
 use Illuminate\Support\Facades\Artisan;
 use Illuminate\Support\Facades\Auth;
+use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
 use Illuminate\Support\Facades\Route;
@@ -70,6 +71,8 @@ final class RunInApplicationTest extends RunTestCase
 
 	public function testWarnedATransactionThatWasBegunWithSql(): void
 	{
+		// Newer versions of MariaDB would refuse the write themselves. MySQL has no such setting.
+		rescue(static fn () => DB::statement('SET innodb_snapshot_isolation = OFF'), report: false);
 		DB::unprepared('START TRANSACTION');
 		Counter::find(2);
 		$this->addTenElsewhere();
@@ -81,7 +84,7 @@ final class RunInApplicationTest extends RunTestCase
 	public function testAFailedRequestLeavesNothingForTheNextOne(): void
 	{
 		$this->route(fn () => self::fenced(fn () => DB::transaction(fn () => match (request('how')) {
-			'overtaken' => $this->addTooLate(),
+			'overtaken' => [Cache::lock('counter:1')->forceRelease(), $this->addTooLate()],
 			'invalid' => [self::add(), request()->validate(['cents' => 'required'])],
 			default => self::add(),
 		})));
