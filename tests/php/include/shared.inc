@@ -17,11 +17,13 @@ function shared_socket(): string
 {
 	static $server = null;
 	$path = getenv('TEST_REDIS_SOCKET');
-	if (is_string($path) && $path !== '') {
+	// Without TEST_IS_RUNNING, the variable comes from the developer's shell, and may name a server that is not ours.
+	if (is_string($path) && $path !== '' && getenv('TEST_IS_RUNNING')) {
 		return $path;
 	}
 	$server = RedisServer::start();
 	putenv("TEST_REDIS_SOCKET=$server->socket");   // for the processes this test starts
+	putenv('TEST_IS_RUNNING=1');
 	return $server->socket;
 }
 
