@@ -51,6 +51,15 @@ final class CallersTransactionTest extends StoryTestCase
 			self::ALL, 'successor', 'caller: begin', 'SAVEPOINT a; WRITE => rejected', 'caller: commit',
 			'committed => 0',
 		];
+		// The check fails with the same two error codes.
+		yield 'a script\'s own invalid number does not roll back the caller\'s writes' => [
+			'pgsql', 'caller: begin', 'caller: WRITE', 'SAVEPOINT a', "SELECT CAST('x' AS INT); COMMIT => fails",
+			'ROLLBACK TO a', 'caller: commit', 'committed => 1',
+		];
+		yield 'nor does an overflow in a script without a commit' => [
+			'mysql', 'caller: begin', 'caller: WRITE', 'UPDATE writes SET value = ~0 + id; WRITE => fails',
+			'caller: commit', 'committed => 1',
+		];
 		yield 'a read into a variable claims' => [
 			'mysql', 'successor', 'caller: begin', 'SET @value = (SELECT value FROM writes WHERE id = 1) => rejected',
 		];

@@ -93,6 +93,12 @@ final class EarlyCheckTest extends StoryTestCase
 			self::SERVERS, $east, 'second connection: pdo: SWITCH', 'begin', 'WRITE', 'SWITCH', 'WRITE',
 			'second connection: read => refused',
 		];
+		foreach (['pgsql' => 'SET search_path = public', 'mysql' => 'USE redislock'] as $driver => $return) {
+			yield 'nor for a claim after a return to the previous schema' => [
+				$driver, $east, 'begin', 'WRITE', 'SWITCH', $return, 'WRITE',
+				'second connection: UPDATE writes SET value = 1 WHERE id = 2 => refused', 'commit', 'committed => 2',
+			];
+		}
 		yield 'a second connection learns of a successor after an early check has ended' => [
 			self::SERVERS, 'begin', 'WRITE', 'checkEarly', 'pdo: COMMIT', 'successor',
 			'second connection: read => rejected',
@@ -125,6 +131,17 @@ final class EarlyCheckTest extends StoryTestCase
 			'mysql', $east, 'second connection: pdo: SWITCH', 'begin', 'WRITE', 'SWITCH',
 			'second connection: caller: begin', 'second connection: SET @a = 1', 'commit',
 			'second connection: query: SELECT value FROM redislock.writes WHERE id = 1 => 1',
+		];
+		yield 'a job that has taken a role can choose the isolation level of a read-only transaction' => [
+			'pgsql', 'SET ROLE pg_monitor', 'begin', 'SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY',
+			'read', 'commit',
+		];
+		yield 'a job claims before its session becomes read-only' => [
+			'pgsql', 'SET default_transaction_read_only = on', 'read', 'predecessor => rejected',
+		];
+		yield 'a caller can commit in a schema without a fence table' => [
+			self::SERVERS, $east, 'other: DROP TABLE east.redislock_fences', 'caller: begin', 'WRITE', 'SWITCH',
+			'caller: commit', 'committed => 1',
 		];
 		yield 'a script can end a read-only transaction' => ['pgsql', 'BEGIN READ ONLY', 'SELECT 1; ROLLBACK'];
 	}

@@ -63,6 +63,19 @@ final class IdCommandTest extends TestCase
 		}
 	}
 
+	public function testItCommitsItsChangeWithoutAutocommit(): void
+	{
+		$this->connect('mysql');
+		foreach (['resolve' => 'It is not flagged', 'forget' => 'is not recorded'] as $id => $result) {
+			$this->record($id)->mark($this->raw, Unfinished::Failed);
+			$this->pdo->exec('SET autocommit = 0');
+			$this->assertCommand(0, 'It is flagged', $id, $id);
+			// The end of the command's process would roll back too.
+			$this->pdo->exec('ROLLBACK; SET autocommit = 1');
+			$this->assertCommand(0, $result, $id);
+		}
+	}
+
 	public function testTheExceptionNamesACommandThatIsSafeToPaste(): void
 	{
 		$message = static fn (string $id): string => Unfinished::AfterCommit->exception($id)->getMessage();

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Tests;
 
 use PDO;
+use PDOStatement;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\CleanUp;
@@ -28,6 +29,30 @@ final class LeftBehindTest extends TestCase
 		foreach ([1, 0] as $deleted) {
 			$this->assertSame([$deleted, false], [(new CleanUp($pdo))->run(), $pdo->inTransaction()]);
 		}
+		$names = $other->query('SELECT resource FROM redislock_fences ORDER BY 1')->fetchAll(PDO::FETCH_COLUMN);
+		$this->assertSame(['', 'new'], $names);
+	}
+
+	/** That search reads the whole table. */
+	public function testNorDoesItKeepTheFloorLockedWhileItSearchesForOldRows(): void
+	{
+		$server = Server::fresh('mysql');
+		$other = $server->connect();
+		$other->exec('SET innodb_lock_wait_timeout = 0');
+		$pdo = new class ($server->dsn) extends PDO {
+			public FenceGuard $other;
+
+			public function prepare(string $query, array $options = []): PDOStatement|false
+			{
+				if (str_contains($query, 'ORDER BY')) {
+					$this->other->claim('new', time() * 1_000_000);
+				}
+				return parent::prepare($query, $options);
+			}
+		};
+		$pdo->other = new FenceGuard($other);
+		$pdo->exec('SET autocommit = 0');
+		(new CleanUp($pdo))->run();
 		$names = $other->query('SELECT resource FROM redislock_fences ORDER BY 1')->fetchAll(PDO::FETCH_COLUMN);
 		$this->assertSame(['', 'new'], $names);
 	}

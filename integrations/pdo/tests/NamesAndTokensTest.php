@@ -35,6 +35,17 @@ final class NamesAndTokensTest extends TestCase
 		$this->assertSame(0, $pdo->query('SELECT MAX(fence) FROM redislock_fences')->fetchColumn());
 	}
 
+	/** Stored rows outlive an upgrade. The key of a once() ID has this prefix, and 81 bytes. */
+	#[TestWith(['order:', 81])]
+	#[TestWith(['}:redislock:once:', 80])]
+	public function testANameThatOnlyResemblesTheKeyOfAnIdKeepsItsRow(string $prefix, int $length): void
+	{
+		$pdo = Server::fresh('sqlite')->connect();
+		$name = str_pad($prefix, $length, '7');
+		$pdo->exec("INSERT INTO redislock_fences VALUES (CAST('$name' AS BLOB), 6, 1)");
+		$this->assertFails(StaleFenceException::class, 'token 6,', fn () => (new FenceGuard($pdo))->claim($name, 5));
+	}
+
 	#[DataProviderExternal(Server::class, 'all')]
 	public function testAJobWithTheLargestTokenShutsOutAGuardWithTheLongestName(string $driver): void
 	{
