@@ -15,6 +15,8 @@ use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Writes\ReturnedRows;
 use RedisLock\Pdo\Writes\SpooledRows;
+use RedisLock\Tests\Support\Environment;
+use RedisLock\Tests\Support\Php;
 use RuntimeException;
 
 /** A job must get each row that the fence has set aside, unchanged. Otherwise it would skip work, or do it wrongly. */
@@ -59,16 +61,40 @@ final class BufferedRowsTest extends TestCase
 		$this->assertFails(RuntimeException::class, 'cannot continue', fn () => $rows->rest(PDO::FETCH_ASSOC));
 	}
 
-	public function testOnSqliteAWriteCommitsAndReturnsItsRows(): void
+	/** PHP chooses its temporary folder only once, so this needs a process of its own. */
+	public function testNorDoesATemporaryFileThatCannotBeWritten(): void
 	{
-		$server = Server::fresh('sqlite');
+		$code = <<<'PHP'
+			require $argv[1];
+			$left = array_fill(0, 3, ['text' => str_repeat('a', 1_000_000)]);
+			$rows = new RedisLock\Pdo\Writes\SpooledRows(PDO::FETCH_ASSOC, 1);
+			try {
+				@$rows->fill(function () use (&$left) {
+					return array_pop($left) ?? false;
+				});
+				echo count(array_filter(@$rows->rest(PDO::FETCH_ASSOC))), ' of 3 rows';
+			} catch (RuntimeException $problem) {
+				echo $problem->getMessage();
+			}
+			PHP;
+		$setting = 'sys_temp_dir=' . Environment::folder() . '/missing';
+		$command = [...Php::command(), '-d', $setting, '-r', $code, __DIR__ . '/../vendor/autoload.php'];
+		exec(implode(' ', array_map(escapeshellarg(...), $command)), $output);
+		$this->assertStringStartsWith('Could not buffer the rows', implode("\n", $output));
+	}
+
+	#[TestWith(['sqlite', 0.1])]
+	#[TestWith(['pgsql', '0.1'])]
+	public function testAWriteCommitsAndReturnsItsRows(string $driver, float|string $share): void
+	{
+		$server = Server::fresh($driver);
 		$job = new Job($pdo = $server->connect(), 5);
 		$sql = 'UPDATE writes SET value = 7 RETURNING id, \'a\' AS "the ""name""", 0.1 AS share, NULL AS absent';
 		$buffer = static fn (PDOStatement $result) =>
 			$pdo->query(ReturnedRows::query($result->fetchAll(PDO::FETCH_ASSOC), $result->columnCount()));
 		$result = $job->underFence(fn () => $job->fenced->statement($sql, fn () => $pdo->query($sql), $buffer));
 
-		$rest = ['the "name"' => 'a', 'share' => 0.1, 'absent' => null];
+		$rest = ['the "name"' => 'a', 'share' => $share, 'absent' => null];
 		$this->assertSame([['id' => 1] + $rest, ['id' => 2] + $rest], $result->fetchAll(PDO::FETCH_ASSOC));
 		$this->assertSame(14, $server->connect()->query('SELECT SUM(value) FROM writes')->fetchColumn());
 	}
