@@ -47,7 +47,9 @@ void deadlines_acquire_sent(const wire *wire)
 {
 	const process *sender = &process_all[wire->client];
 	const int64_t timeout_us = sender->client.timeout_us;
-	const int64_t ours = process_wall(sender), theirs = node_clock(&node_all[wire->node]);
+	/* The worker's time is the time that it has read. Its clock can be set between that reading and the write. */
+	const int64_t ours = process_wall(sender) - sender->unseen_step;
+	const int64_t theirs = node_clock(&node_all[wire->node]);
 
 	due[wire_number(wire)] = SIM_NEVER;
 	if (!sender->in_handler && !calls[sender->id].late && rules_are_leases_kept()

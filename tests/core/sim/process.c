@@ -467,7 +467,10 @@ void process_step(process *process)
 	}
 	if (process->pause_in > 0 && --process->pause_in == 0) {
 		if (sim_profile.clients_set_clocks && sim_chance(30)) {
-			process->wall_offset = draw_wall_offset();
+			const int64_t offset = draw_wall_offset();
+
+			process->unseen_step += offset - process->wall_offset;
+			process->wall_offset = offset;
 			sim_trace("c%d: its wall clock is set to %+.3f s", process->id, (double) process->wall_offset / SIM_S);
 		}
 		pause_here(process);

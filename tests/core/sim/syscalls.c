@@ -229,6 +229,9 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *time)
 		return __real_clock_gettime(clock, time);
 	}
 	process_step(process_current);
+	if (clock == CLOCK_REALTIME) {
+		process_current->unseen_step = 0;
+	}
 	us = clock == CLOCK_REALTIME ? process_wall(process_current) : process_clock(process_current);
 	time->tv_sec = us / SIM_S;
 	time->tv_nsec = us % SIM_S * 1000;
