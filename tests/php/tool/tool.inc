@@ -8,6 +8,10 @@ require_once __DIR__ . '/../include/process.inc';
 
 require_once __DIR__ . '/where.inc';
 
+// Under `make test`, the developer's own servers and logins are still set. Remove them from this process, because some
+// tests start the tool or redis-cli through a shell.
+array_map(putenv(...), ['REDISLOCK_ADMIN_SERVERS', 'REDISLOCK_SERVERS', 'REDISCLI_AUTH', 'VALKEYCLI_AUTH']);
+
 /** The command line of the tool, for a shell. @param list<string> $words */
 function tool_command(array $words, array $settings = []): string
 {
@@ -21,7 +25,7 @@ function tool_command(array $words, array $settings = []): string
 /** The environment of the tool: this test's servers and prefix, and nothing else of ours. @param array<string, string|null> $more */
 function tool_environment(array $more = []): array
 {
-	$own = array_diff_key(getenv(), array_flip(['REDISLOCK_ADMIN_SERVERS', 'REDISLOCK_TOKEN', 'NO_COLOR', 'COLUMNS', 'LINES']));
+	$own = array_diff_key(getenv(), array_flip(['REDISLOCK_TOKEN', 'NO_COLOR', 'COLUMNS', 'LINES']));
 	return array_filter($more + ['REDISLOCK_SERVERS' => shared_dsn(), 'REDISLOCK_PREFIX' => prefix(), 'TERM' => 'xterm'] + $own, is_string(...));
 }
 
