@@ -60,6 +60,19 @@ final class CallersTransactionTest extends StoryTestCase
 			'mysql', 'caller: begin', 'caller: WRITE', 'UPDATE writes SET value = ~0 + id; WRITE => fails',
 			'caller: commit', 'committed => 1',
 		];
+		yield 'the rollback after a script\'s own conflict does not pass for a lost claim' => [
+			'pgsql', 'caller: BEGIN ISOLATION LEVEL REPEATABLE READ', 'read', 'other: WRITE', 'WRITE; COMMIT => fails',
+			'job ends',
+		];
+		yield 'nor does the one after its own overflow' => [
+			'mysql', 'caller: begin', 'UPDATE writes SET value = ~0 + id; COMMIT => fails', 'job ends',
+		];
+		foreach (['begin' => 'commit', 'BEGIN' => 'COMMIT'] as $begin => $commit) {
+			yield "after an unseen commit, the caller's next $begin does not inherit the locked row" => [
+				self::SERVERS, 'predecessor', "caller: $begin", 'WRITE', 'pdo: COMMIT', 'successor',
+				"caller: $begin", 'WRITE => rejected', "caller: $commit", 'committed => 2',
+			];
+		}
 		yield 'a read into a variable claims' => [
 			'mysql', 'successor', 'caller: begin', 'SET @value = (SELECT value FROM writes WHERE id = 1) => rejected',
 		];

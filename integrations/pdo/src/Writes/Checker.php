@@ -153,9 +153,11 @@ final class Checker
 	 */
 	private function rollBackAfter(Throwable $problem, array $claims): Throwable
 	{
+		// The rollback also undoes a claim that was made inside the transaction, so its absence is no loss.
+		$stored = array_filter($claims, fn (Claim $claim): bool => !$this->transaction->hasLocked($claim));
 		$this->raw->rollBack();
 		$this->status->commitRefused();
-		$problem = $this->table->refusalOr($problem, $claims, stored: $claims);
+		$problem = $this->table->refusalOr($problem, $claims, $stored);
 		if ($problem instanceof StaleFenceException) {
 			$this->transaction->refused($problem, $claims);
 		}
