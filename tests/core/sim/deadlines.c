@@ -37,6 +37,8 @@ void deadlines_call_begins(const process *caller, int64_t wait_us)
 {
 	calls[caller->id].wait_until = process_clock(caller) + wait_us;
 	calls[caller->id].late = false;
+	/* A reading from an earlier call is no excuse. */
+	process_all[caller->id].unseen_step = 0;
 }
 
 /*
@@ -47,7 +49,7 @@ void deadlines_acquire_sent(const wire *wire)
 {
 	const process *sender = &process_all[wire->client];
 	const int64_t timeout_us = sender->client.timeout_us;
-	/* The worker's time is the time that it has read. Its clock can be set between that reading and the write. */
+	/* The worker cannot know of a step of its clock between its reading and the write. */
 	const int64_t ours = process_wall(sender) - sender->unseen_step;
 	const int64_t theirs = node_clock(&node_all[wire->node]);
 
