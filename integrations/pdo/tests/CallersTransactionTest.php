@@ -73,6 +73,14 @@ final class CallersTransactionTest extends StoryTestCase
 				"caller: $begin", 'WRITE => rejected', "caller: $commit", 'committed => 2',
 			];
 		}
+		yield 'a job continues on a new session after an error has made the caller disconnect' => [
+			self::SERVERS, 'caller: begin', 'WRITE', 'SELECT nothing => fails', 'drop the PDO object',
+			'second connection: read',
+		];
+		yield 'the caller can roll back an aborted transaction and reset its role in one script' => [
+			'pgsql', 'caller: begin', 'caller: SELECT nothing => fails', 'caller: ROLLBACK; RESET ROLE', 'WRITE',
+			'committed => 1',
+		];
 		yield 'a read into a variable claims' => [
 			'mysql', 'successor', 'caller: begin', 'SET @value = (SELECT value FROM writes WHERE id = 1) => rejected',
 		];
