@@ -12,8 +12,8 @@ start_lane() {
 }
 
 run_in_lane() {
-	# An interrupt can reach a lane twice: through its process group, and from stop_lanes.
-	trap 'trap "" TERM HUP; end_child' EXIT
+	status_file=$work/lane-$1.status
+	trap 'end_lane $?' EXIT
 	trap 'exit 143' TERM HUP
 	work=$work/lane-$1
 	results=$work/results.tsv
@@ -22,12 +22,29 @@ run_in_lane() {
 	"${@:2}"
 }
 
+# end_lane STATUS
+end_lane() {
+	# An interrupt can reach a lane twice: through its process group, and from stop_lanes.
+	trap '' TERM HUP
+	end_child
+	# In a long run, our process ID can go to another process before anybody waits for us. Bash then forgets this status.
+	echo "$1" >"$status_file"
+}
+
+has_ended() { [ -s "$work/lane-$1.status" ]; }
+
 # Waits for the lanes, and takes their results.
 finish_lanes() {
-	local name theirs
+	local name theirs status
 	for name in "${!lane_pid[@]}"; do
 		theirs=$work/lane-$name/results.tsv
-		wait "${lane_pid[$name]}" || fail "the lane $name" "exit status $?"
+		status=0
+		if has_ended "$name"; then
+			status=$(<"$work/lane-$name.status")
+		else
+			wait "${lane_pid[$name]}" || status=$?
+		fi
+		[ "$status" -eq 0 ] || fail "the lane $name" "exit status $status"
 		unset "lane_pid[$name]"
 		# A lane may have had no test to run.
 		[ ! -s "$theirs" ] || merge_results "$name" "$theirs"
@@ -35,8 +52,10 @@ finish_lanes() {
 }
 
 stop_lanes() {
-	local pid
-	for pid in "${lane_pid[@]}"; do
-		! kill -TERM "$pid" 2>/dev/null || wait "$pid" || true
+	local name
+	for name in "${!lane_pid[@]}"; do
+		if ! has_ended "$name" && kill -TERM "${lane_pid[$name]}" 2>/dev/null; then
+			wait "${lane_pid[$name]}" || true
+		fi
 	done
 }
