@@ -38,6 +38,23 @@ final class OnceInTransactionTest extends TestCase
 		$this->assertSame($deadlock, $this->failure($pdo, static fn () => [$pdo->exec('ROLLBACK'), throw $deadlock]));
 	}
 
+	/** A caller that expects the callback's error would otherwise commit the ID with only a part of the writes. */
+	public function testADatabaseErrorDoesNotHideThatTheCallbacksWritesRemain(): void
+	{
+		$pdo = Server::fresh('mysql')->connect();
+		$expected = new PDOException();
+		$problem = $this->failure($pdo, static function () use ($pdo, $expected, &$unread): void {
+			$pdo->exec('UPDATE writes SET value = 1 WHERE id = 1');
+			// The second result keeps the connection busy, so once() cannot roll back to its savepoint.
+			$unread = $pdo->query('SELECT 1; SELECT 2');
+			throw $expected;
+		});
+		$unread->closeCursor();
+		$value = $pdo->query('SELECT value FROM writes WHERE id = 1')->fetchColumn();
+		$pdo->exec('ROLLBACK');
+		$this->assertSame([1, $expected], [$value, $problem->getPrevious()]);
+	}
+
 	private function failure(PDO $pdo, Closure $callback): Throwable
 	{
 		$pdo->exec('BEGIN');
