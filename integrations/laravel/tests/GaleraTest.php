@@ -17,6 +17,8 @@ use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
 use RedisLock\Pdo\Tests\Faults\Race;
 use RedisLock\Pdo\Tests\Faults\Sweep;
+use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Writes\FenceTable;
 
 /** Fenced writes on two nodes of MariaDB Galera. TEST_RACE_JOBS makes the races longer. */
 #[Group('galera')]
@@ -47,6 +49,7 @@ final class GaleraTest extends DatabaseTestCase
 	#[TestWith(['statement'])]
 	#[TestWith(['transaction'])]
 	#[TestWith(['COMMIT as SQL'])]
+	#[TestWith(['implicit commit'])]
 	#[TestWith(['fencedTransaction'])]
 	public function testAClaimThatTheNodeHasNotAppliedYetRefusesTheCommit(string $form): void
 	{
@@ -64,6 +67,7 @@ final class GaleraTest extends DatabaseTestCase
 			'statement' => $overtakeThenWrite(),
 			'transaction' => DB::transaction($overtakeThenWrite),
 			'COMMIT as SQL' => [DB::unprepared('BEGIN'), $overtakeThenWrite(), DB::unprepared('COMMIT')],
+			'implicit commit' => [DB::unprepared('BEGIN'), $overtakeThenWrite(), DB::unprepared('BEGIN')],
 			'fencedTransaction' => $job->fencedTransaction($overtakeThenWrite),
 		};
 		try {
@@ -74,6 +78,25 @@ final class GaleraTest extends DatabaseTestCase
 		}
 		$this->assertSame(0, $this->database->committed());
 		$this->assertNotEquals(5, DB::scalar('SELECT @@wait_timeout'));
+	}
+
+	/** Otherwise the server would close the worker's connection whenever it is idle for five seconds. */
+	public function testARefusedRollbackOfAWriteRestoresTheIdleTimeout(): void
+	{
+		$database = new CounterDatabase('galera');
+		$pdo = $database->connect();
+		$pdo->exec('SET wait_timeout = 1234');
+		$failingWrite = static function () use ($pdo, $database): bool {
+			$sql = "UPDATE $database->name.counters SET n = n + 1";
+			$pdo->exec($sql);
+			$database->secondNode->exec($sql);
+			// This returns when our node has applied the other write, and so has aborted our transaction.
+			$database->committed();
+			return false;
+		};
+		(new FenceTable($pdo, FenceGuard::DEFAULT_TABLE, ''))->autocommit([new Claim('a', 5)], $failingWrite);
+		$this->assertFalse($pdo->inTransaction());
+		$this->assertSame([1234, 1], [$pdo->query('SELECT @@wait_timeout')->fetchColumn(), $database->committed()]);
 	}
 
 	/** Nobody loses a lock. Two jobs write one row on two nodes, until Galera has refused many of their commits. */
