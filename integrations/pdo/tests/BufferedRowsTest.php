@@ -10,6 +10,7 @@ use PDOStatement;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Dialect\Sql;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Server;
@@ -92,6 +93,8 @@ final class BufferedRowsTest extends TestCase
 		$sql = 'UPDATE writes SET value = 7 RETURNING id, \'a\' AS "the ""name""", 0.1 AS share, NULL AS absent';
 		$buffer = static fn (PDOStatement $result) =>
 			$pdo->query(ReturnedRows::query($result->fetchAll(PDO::FETCH_ASSOC), $result->columnCount()));
+		// Symfony's wrapper asks this first, which must not send a query for PostgreSQL to another database.
+		$this->assertFalse($job->underFence(fn () => $job->fenced->wouldDiscardRows($sql) && Sql::streams($pdo)));
 		$result = $job->underFence(fn () => $job->fenced->statement($sql, fn () => $pdo->query($sql), $buffer));
 
 		$rest = ['the "name"' => 'a', 'share' => $share, 'absent' => null];

@@ -15,6 +15,16 @@ final class CallersTransactionTest extends StoryTestCase
 			self::ALL, 'caller: begin', 'read', 'successor => waits', 'WRITE', 'caller: commit', 'committed => 1',
 			'predecessor => rejected',
 		];
+		yield 'two jobs in a row can write in a transaction that SQL has begun' => [
+			self::ALL, 'caller: BEGIN', 'WRITE', 'next job', 'WRITE', 'caller: COMMIT', 'committed => 2',
+		];
+		yield 'a second connection does not wait for the claim in such a transaction' => [
+			self::ALL, 'caller: BEGIN', 'WRITE', 'second connection: WRITE => refused',
+		];
+		yield 'a job can begin after an error has ended the caller\'s transaction' => [
+			'mysql', 'caller: begin', 'caller: CREATE TABLE writes (id INT) => fails', 'begin', 'WRITE', 'commit',
+			'committed => 1',
+		];
 		yield 'a rejection leaves the transaction usable' => [
 			self::ALL, 'successor', 'caller: begin', 'WRITE => rejected', 'WRITE => rejected', 'caller: WRITE',
 			'caller: commit', 'committed => 1', 'job ends => rejected',

@@ -60,6 +60,9 @@ final class OnceCallbackTest extends StoryTestCase
 		yield 'the application\'s own commit still chains' => [
 			'mysql', $chain, 'begin', 'WRITE', 'commit', 'WRITE', 'rollBack', 'committed => 1',
 		];
+		yield 'so does COMMIT AND CHAIN after once()' => [
+			'pgsql', 'BEGIN', ['once'], 'COMMIT AND CHAIN', 'WRITE', 'ROLLBACK', 'committed => 0',
+		];
 		yield 'the callback can have a nested transaction' => [
 			self::SERVERS, 'begin', ['once', 'SAVEPOINT nested', 'WRITE', 'RELEASE SAVEPOINT nested'], 'commit',
 			'committed => 1',
