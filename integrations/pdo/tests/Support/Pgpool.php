@@ -67,7 +67,8 @@ final class Pgpool
 
 			CONF);
 		touch("$this->folder/pcp.conf");
-		$command = ['pgpool', '-n', '-f', "$this->folder/pgpool.conf", '-F', "$this->folder/pcp.conf"];
+		// -D discards the status of the last run, which would keep an added backend out of use.
+		$command = ['pgpool', '-n', '-D', '-f', "$this->folder/pgpool.conf", '-F', "$this->folder/pcp.conf"];
 		$this->processes['proxy'] = $this->start($command);
 		$this->await(fn () => new PDO($this->dsn));
 	}
