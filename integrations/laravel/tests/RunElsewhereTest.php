@@ -4,9 +4,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests;
 
+use App\Models\Counter;
 use Cluster;
+use Illuminate\Support\Facades\Route;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\FencedRoute;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\LostException;
@@ -43,6 +46,11 @@ final class RunElsewhereTest extends RunTestCase
 		$this->assertThrows(static fn () => $fenced->run($again), NotAcquiredException::class);
 		$this->database->pdo->exec('UPDATE redislock_fences SET fence = fence - 1');
 		$this->assertSame(11, $fenced->run(self::add(...)));
+
+		Route::post('/{counter}', static fn (Counter $counter) => self::add($counter))
+			->middleware(['api', FencedRoute::using('counter:{counter}', wait: 0)]);
+		$fenced->run(fn () => $this->postJson('/1')->assertConflict());
+		$this->postJson('/1')->assertContent('12');
 	}
 
 	#[TestWith([false])]

@@ -27,6 +27,8 @@ final class OctaneRequests implements Client
 
 	private ?Throwable $problem;
 
+	private ?int $status;
+
 	public function __construct(Application $app)
 	{
 		// Without "cache.store", the first request makes the default store, as it makes any other.
@@ -80,10 +82,23 @@ final class OctaneRequests implements Client
 	public function send(Closure $work): mixed
 	{
 		[$this->work, $this->result, $this->problem] = [$work, null, null];
-		$this->worker->handle(Request::create('/octane'), new RequestContext());
+		$this->handle(Request::create('/octane'));
+		return $this->problem === null ? $this->result : throw $this->problem;
+	}
+
+	/** Sends a request to one of the application's own routes, and returns the status. */
+	public function post(string $path): ?int
+	{
+		$this->status = null;
+		$this->handle(Request::create($path, 'POST', server: ['HTTP_ACCEPT' => 'application/json']));
+		return $this->status;
+	}
+
+	private function handle(Request $request): void
+	{
+		$this->worker->handle($request, new RequestContext());
 		// The test's tearDown() uses the database outside a request.
 		app('db')->setApplication(app());
-		return $this->problem === null ? $this->result : throw $this->problem;
 	}
 
 	public function marshalRequest(RequestContext $context): array
@@ -93,6 +108,7 @@ final class OctaneRequests implements Client
 
 	public function respond(RequestContext $context, OctaneResponse $response): void
 	{
+		$this->status = $response->response->getStatusCode();
 		$this->problem ??= $response->response->exception ?? null;
 	}
 

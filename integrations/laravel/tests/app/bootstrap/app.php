@@ -16,7 +16,7 @@ if (getenv('TEST_SURVIVE_TIMEOUT')) {
 }
 
 return Application::configure(basePath: dirname(__DIR__))
-	->withRouting(commands: __DIR__ . '/../routes/console.php')
+	->withRouting(api: getenv('TEST_ROUTES') ?: null, apiPrefix: '', commands: __DIR__ . '/../routes/console.php')
 	->withMiddleware(static function (Middleware $middleware): void {
 	})
 	->withExceptions(static function (Exceptions $exceptions): void {

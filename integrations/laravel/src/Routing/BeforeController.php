@@ -1,0 +1,49 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Routing;
+
+use Closure;
+use Illuminate\Routing\Contracts\CallableDispatcher;
+use Illuminate\Routing\Contracts\ControllerDispatcher;
+
+/**
+ * Calls a closure between the last middleware and the controller. Laravel has no event there, but it asks the container
+ * for a dispatcher. The container cannot remove a callback, so each container gets one object of this class.
+ *
+ * @internal
+ */
+final class BeforeController
+{
+	private ?Closure $pending = null;
+
+	/** Runs $next, and calls $check if that reaches a controller. */
+	public static function run(Closure $check, Closure $next): mixed
+	{
+		$hook = app()->bound(self::class) ? app(self::class) : self::register();
+		$outer = $hook->pending;
+		$hook->pending = $check;
+		try {
+			return $next();
+		} finally {
+			$hook->pending = $outer;
+		}
+	}
+
+	private static function register(): self
+	{
+		$hook = new self();
+		app()->beforeResolving(ControllerDispatcher::class, $hook->call(...));
+		app()->beforeResolving(CallableDispatcher::class, $hook->call(...));
+		app()->instance(self::class, $hook);
+		return $hook;
+	}
+
+	private function call(): void
+	{
+		$this->pending?->__invoke();
+		// Only forget a check that has passed, because middleware may call its $next again after a failure.
+		$this->pending = null;
+	}
+}

@@ -1,0 +1,65 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Routing;
+
+use LogicException;
+use RedisLock\Laravel\LockStores;
+use RedisLock\Laravel\Store;
+use RedisLock\Laravel\Writes\ConnectionName;
+use RedisLock\Laravel\Writes\Databases;
+
+/**
+ * Remembers what a route's lock fences and where it is stored, in order to notice a later switch of tenants.
+ *
+ * @internal
+ */
+final class TenantSettings
+{
+	private readonly string $defaultConnection;
+
+	/** @var list<string> */
+	private readonly array $fencedConnections;
+
+	/** @var list<mixed> */
+	private readonly array $store;
+
+	public function __construct()
+	{
+		$this->defaultConnection = ConnectionName::base((string) config('database.default'));
+		$this->fencedConnections = Databases::names();
+		$this->store = self::describeStore();
+	}
+
+	/** Throws if the controller's writes would not be fenced, or if its tenant's jobs take another lock. */
+	public function confirm(string $label): void
+	{
+		$now = new self();
+		$isFenced = $now->fencedConnections === $this->fencedConnections
+			&& in_array($now->defaultConnection, [$this->defaultConnection, ...$this->fencedConnections], true);
+		if (!$isFenced || $now->store !== $this->store) {
+			$what = $isFenced ? 'the settings of the cache or of Redis' : 'the default database connection';
+			throw new LogicException("Middleware has switched $what under the lock of $label, which would not protect "
+				. 'the controller. ' . Placement::howToRunEarlier());
+		}
+	}
+
+	/** @return list<mixed> */
+	private static function describeStore(): array
+	{
+		$stores = new LockStores(app());
+		$store = $stores->find(null);
+		$servers = $store instanceof Store ? $store->clientArguments()[0] : '';
+		$name = config('redislock.store') ?: config('cache.default');
+		return [
+			$stores->prefix(),
+			// Ignore the login and the options, which can change when Laravel opens its own connection.
+			preg_replace('~[^/]*@|[?&](?!db=)[^&]*~', '', $servers),
+			// Compare the settings too. Our lock has created the store and Redis's manager, so these ignore a change
+			// that would have taken effect without the lock, and the tenants would share one cache.
+			(array) config("cache.stores.$name") + ['prefix' => config('cache.prefix')],
+			config('database.redis'),
+		];
+	}
+}
