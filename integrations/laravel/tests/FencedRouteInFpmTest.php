@@ -7,6 +7,7 @@ namespace RedisLock\Laravel\Tests;
 use App\Jobs\Deposit;
 use App\Models\Counter;
 use Illuminate\Support\Facades\Queue;
+use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Tests\Support\Environment;
@@ -26,6 +27,7 @@ final class FencedRouteInFpmTest extends DatabaseTestCase
 
 	#[TestWith(['pgsql'], 'pgsql')]
 	#[TestWith(['mysql'], 'mysql')]
+	#[Group('faults')]
 	public function testRequestsAndQueuedJobsLoseNoUpdate(string $kind): void
 	{
 		$web = $this->serve($kind, processes: 3);
