@@ -1,0 +1,15 @@
+<?php
+
+/* The form of examples/edit-form.php undoes no sale, and its write is fenced. */
+
+declare(strict_types=1);
+
+$row = fn (): array => $db->query('SELECT name, stock FROM product')->fetch(PDO::FETCH_NUM);
+$db->exec('UPDATE product SET stock = stock - 5');
+same(false, save_product($db, 1, 'Outdated', 130, 120), 'a form that changes an outdated stock is rejected');
+same(['Green tea', 115], $row(), 'it saves nothing');
+same(true, save_product($db, 1, 'Renamed', 120, 120), 'a form that leaves the stock alone is accepted');
+same(['Renamed', 115], $row(), 'it keeps the sales');
+
+(new RedisLock\Pdo\FenceGuard($db))->claim('product:1', RedisLock\Pdo\FenceGuard::MAX_FENCE);
+throws(RedisLock\Pdo\StaleFenceException::class, fn () => save_product($db, 1, 'Late', 1, 115), 'a newer holder');
