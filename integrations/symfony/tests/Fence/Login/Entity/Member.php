@@ -1,0 +1,45 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests\Fence\Login\Entity;
+
+use Deprecated;
+use Doctrine\ORM\Mapping as ORM;
+use Symfony\Component\Security\Core\User\PasswordAuthenticatedUserInterface;
+use Symfony\Component\Security\Core\User\UserInterface;
+
+/** A user whose password Symfony compares itself. */
+#[ORM\Entity, ORM\Table('members'), ORM\InheritanceType('SINGLE_TABLE'), ORM\DiscriminatorColumn('kind')]
+#[ORM\DiscriminatorMap(['plain' => Member::class, 'hashed' => HashedMember::class, 'stamped' => StampedMember::class])]
+class Member implements UserInterface, PasswordAuthenticatedUserInterface
+{
+	#[ORM\Id, ORM\Column]
+	public string $name;
+
+	#[ORM\Column(nullable: true)]
+	public ?string $password;
+
+	#[ORM\Embedded(columnPrefix: false)]
+	public Counts $counts;
+
+	public function getPassword(): string
+	{
+		return $this->password;
+	}
+
+	public function getUserIdentifier(): string
+	{
+		return $this->name;
+	}
+
+	public function getRoles(): array
+	{
+		return ['ROLE_ALLOWED_TO_SWITCH'];
+	}
+
+	#[Deprecated]
+	public function eraseCredentials(): void
+	{
+	}
+}
