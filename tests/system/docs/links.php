@@ -15,7 +15,10 @@ const PRODUCT = '~^(?!.*/tests/)(bin|examples|integrations|man|ops|src|stubs|too
 function anchors_of(string $page): array
 {
 	preg_match_all('/^#+ (.*)$/m', preg_replace('/^```.*?^```/ms', '', file_get_contents($page)), $headings);
-	return array_map(fn ($one) => strtr(preg_replace('/[^\w\- ]/u', '', strtolower($one)), ' ', '-'), $headings[1]);
+	// Count explicit anchors too, which keep the links to a moved section working.
+	preg_match_all('/<a id="([^"]+)">/', file_get_contents($page), $explicit);
+	$anchor = fn (string $heading): string => strtr(preg_replace('/[^\w\- ]/u', '', strtolower($heading)), ' ', '-');
+	return [...array_map($anchor, $headings[1]), ...$explicit[1]];
 }
 
 /** @return iterable<array{string, string}> the path of each link's target, and its anchor or '' */
