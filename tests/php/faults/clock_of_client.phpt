@@ -16,11 +16,12 @@ require __DIR__ . '/../include/timed.inc';
 
 $server = RedisServer::start();
 $redis = $server->connect();
-$quorum = Quorum::start(3);
+// Only a quorum shows the clock of the extension. The polyfill has no quorum, and uses the clock of PHP.
+$quorum = extension_loaded('redislock') ? Quorum::start(3) : null;
 $clock = new WallClock();
 $worker = $clock->inPhp(fn () => new Worker(<<<'PHP'
 	$client = new RedisLock\Client($argument[0], prefix());
-	$onQuorum = (new RedisLock\Client($argument[1], prefix()))->lock('clock', 60.0);
+	$onQuorum = $argument[1] === null ? null : (new RedisLock\Client($argument[1], prefix()))->lock('clock', 60.0);
 	$lock = $client->lock('job', 100.0);
 	$short = $client->lock('short', 1.0);
 	$seconds = function (callable $call): array {
@@ -30,6 +31,7 @@ $worker = $clock->inPhp(fn () => new Worker(<<<'PHP'
 	};
 	$answers = [
 		'clock' => fn () => $onQuorum->acquire(60.0) && $onQuorum->release(),
+		'time' => fn () => microtime(true),
 		'acquire' => fn () => $lock->acquire(),
 		'state' => fn () => [$lock->isHeld(), $lock->remaining()],
 		'renew' => fn () => $lock->renew(),
@@ -41,8 +43,10 @@ $worker = $clock->inPhp(fn () => new Worker(<<<'PHP'
 	while (($question = hear()) !== 'end') {
 		tell($answers[$question]());
 	}
-	PHP, [$server->dsn(), $quorum->dsns()]));
-$ahead = fn () => clock_of_extension($quorum, fn () => $worker->ask('clock'));
+	PHP, [$server->dsn(), $quorum?->dsns()]));
+$ahead = fn () => $quorum === null
+	? $worker->ask('time') - microtime(true)
+	: clock_of_extension($quorum, fn () => $worker->ask('clock'));
 
 $server->client(prefix())->lock('held', 600.0, false)->acquire();
 between(-60, 60, $ahead(), 'at first its clock is right');
