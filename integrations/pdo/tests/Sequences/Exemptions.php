@@ -36,9 +36,13 @@ final class Exemptions
 	{
 		$missing = array_diff_assoc($unfenced->errors, $this->outcome->errors);
 		$steps = array_intersect_key($this->outcome->steps, $missing);
-		// On a database server, a commit that only succeeds with the fence would hide that the writes are lost.
-		$isHarmless = $this->setUp->driver === 'sqlite' || reset($steps) !== 'commit';
-		return $steps !== [] && $isHarmless ? Limit::PdoIsMistaken : null;
+		return match (true) {
+			$steps === [] => null,
+			$this->mayHaveDiscardedResult() => Limit::DiscardedResult,
+			// On a database server, a commit that only succeeds with the fence would hide that the writes are lost.
+			$this->setUp->driver !== 'sqlite' && reset($steps) === 'commit' => null,
+			default => Limit::PdoIsMistaken,
+		};
 	}
 
 	/** For a holder that commits other rows than the same steps without the fence. */
@@ -48,6 +52,7 @@ final class Exemptions
 			$this->matches('/(WRITE|ORPHAN|OVERFLOW).*commit => /i') => Limit::FailedCommit,
 			$this->matches('/WRITE; DUPLICATE => /') => Limit::FailedScript,
 			$this->matches('/unread WRITE/') => Limit::UnreadReturning,
+			$this->mayHaveDiscardedResult() => Limit::DiscardedResult,
 			$this->hasCallbackWith('/rollback/i') => Limit::CallbackEndsTransaction,
 			default => null,
 		};
@@ -79,6 +84,11 @@ final class Exemptions
 			$this->endsPlainOnce() => Limit::CallbackEndsTransaction,
 			default => null,
 		};
+	}
+
+	private function mayHaveDiscardedResult(): bool
+	{
+		return $this->setUp->driver === 'mysql' && $this->matches('/unread,((?!closeCursor).)* => fails/');
 	}
 
 	private function endsPlainOnce(): bool

@@ -20,22 +20,23 @@ final class Search
 	/** @var array<string, true> by PromiseCheck::stateKey() */
 	private array $seen = [];
 
-	public function __construct(private readonly Database $database)
+	/** @param list<string> $unusual the unusual steps to choose from */
+	public function __construct(private readonly Database $database, private readonly array $unusual)
 	{
 		$this->findings = new Findings($database);
 	}
 
 	/**
-	 * Searches breadth first through the states that any number of usual steps and so many unusual ones can reach.
+	 * Searches breadth first through the states that any number of usual steps and $depth unusual ones can reach.
 	 *
 	 * @return int the number of states
 	 */
-	public function exhaustive(int $unusualSteps): int
+	public function exhaustive(int $depth): int
 	{
 		$sequences = [[]];
-		for ($round = 0; $round <= $unusualSteps; $round++) {
+		for ($round = 0; $round <= $depth; $round++) {
 			if ($round > 0) {
-				$sequences = $this->extend($sequences, Steps::unusual($this->database->setUp));
+				$sequences = $this->extend($sequences, $this->unusual);
 			}
 			$newest = $sequences;
 			while ($newest !== []) {
@@ -51,7 +52,7 @@ final class Search
 	{
 		$random = new Randomizer(new Mt19937($seed));
 		// Only use a few kinds of unusual steps, so that these meet often.
-		$few = array_slice($random->shuffleArray(Steps::unusual($this->database->setUp)), 0, $random->getInt(2, 5));
+		$few = array_slice($random->shuffleArray($this->unusual), 0, $random->getInt(2, 5));
 		$choices = [...Steps::USUAL, 'WRITE', 'once', ...$few, ...$few];
 		$ending = $seed % count(self::RANDOM_ENDINGS);
 		if ($ending === 0) {
