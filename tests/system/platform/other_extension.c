@@ -19,7 +19,16 @@ static PHP_MINIT_FUNCTION(other)
 }
 
 static zend_module_entry other_module_entry = {
-	STANDARD_MODULE_HEADER, "other", NULL, PHP_MINIT(other), NULL, NULL, NULL, NULL, "1", STANDARD_MODULE_PROPERTIES,
+	STANDARD_MODULE_HEADER,
+	"other",
+	NULL,
+	PHP_MINIT(other),
+	NULL,
+	NULL,
+	NULL,
+	NULL,
+	"1",
+	STANDARD_MODULE_PROPERTIES,
 };
 
 ZEND_GET_MODULE(other)
