@@ -88,7 +88,8 @@ final class Connection
 		} finally {
 			$hasEnded = $hasCommitted || $this->succeeds($level === 0 ? 'rollBack' : "ROLLBACK TO s$level");
 			if (!$hasEnded && $this->unread !== null && $this->setUp->driver === 'mysql') {
-				// Both packages close a connection on which they cannot roll back.
+				// Close the connection, as the packages do if they cannot roll back. After a failed commit in Symfony,
+				// the application has to do that: see Limit::UnreadResultInSymfonyOnce.
 				$this->reconnect();
 			}
 			$this->level = min($level, $this->level);
