@@ -54,8 +54,8 @@ final class RouteArguments
 
 	private static function validate(string $template): void
 	{
-		// Refuse the likely slips in the string form, "a, b" and "a,5", which would silently name another lock.
-		$isSlip = $template !== trim($template) || is_numeric($template);
+		// Refuse the likely slips in the string form, "a, b", "a,5" and "a,wait:5", which would name another lock.
+		$isSlip = $template !== trim($template) || preg_match('/^(wait:)?[\d.]+$/D', $template) === 1;
 		if ($isSlip || preg_match('/^([^{},=$]|' . self::PLACEHOLDER . ')+$/D', $template) !== 1) {
 			throw new InvalidArgumentException(Printable::text("\"$template\" is not a valid lock name for a route")
 				. '. Use a name such as "wallet:{wallet}", "wallet:{order.wallet_id}" or "user:{@user}", without ",", '
