@@ -91,7 +91,8 @@ final class FencedRouteOrderTest extends RouteTestCase
 	{
 		$this->prepare();
 		Route::middlewareGroup('locked', [FencedRoute::using('a')]);
-		foreach ([FencedRoute::using('a'), 'locked'] as $lock) {
+		Route::aliasMiddleware('fenced', FencedRoute::class);
+		foreach ([FencedRoute::using('a'), 'locked', 'fenced:a'] as $lock) {
 			Route::post('/', static fn () => 'ok')
 				->middleware([$lock, self::hook(static fn () => null), 'api', 'auth']);
 			$this->assertRefused('/', 'would change the order');
