@@ -7,7 +7,9 @@ namespace RedisLock\Pdo\Tests\Sequences;
 /**
  * The steps that a sequence can have. A step in capitals is SQL, with the placeholders of sql().
  *
- * To add a step, list it here. Unless it is SQL, also implement it in Runner::perform().
+ * To add a step, list it here. Unless it is SQL, also implement it in Runner::perform(). If it returns rows, or begins
+ * or ends a transaction, Connection must know that too. Give new SQL a placeholder, because sql() also replaces words
+ * such as UPDATE inside a step. Exemptions and PromiseCheck recognize a step by words in its name, such as WRITE.
  */
 final class Steps
 {
