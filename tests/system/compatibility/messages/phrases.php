@@ -76,6 +76,10 @@ $released = $found[1];
 foreach (['src/core', 'src/php', 'integrations/polyfill/src', 'integrations/polyfill/testing'] as $path) {
 	$expected = count_classified("$released/$path");
 	check($expected !== [], "$path has phrases that 1.2.0 reads");
+	if ($path === 'integrations/polyfill/src') {
+		// A cut reply gets Predis's own text for a lost reply, so that 1.2.0 treats both alike.
+		$expected['while reading'] = 1;
+	}
 	same($expected, count_classified(ROOT . "/$path"), "how often $path has each phrase that 1.2.0 reads");
 }
 foreach (PHRASES as $path => $phrases) {
