@@ -20,6 +20,10 @@ Schema::create($db);
 /** @return list<int> the wallets for which the command must run again */
 function charge_fees(PDO $db, string $month): array
 {
+	// Accept only one spelling, because the month is part of each fee's ID.
+	if (preg_match('/^\d{4}-(0[1-9]|1[0-2])$/D', $month) !== 1) {
+		throw new InvalidArgumentException('the month must look like 2027-01');
+	}
 	$guard = new FenceGuard($db);
 	$failed = [];
 	$ids = $db->prepare('SELECT id FROM wallet ORDER BY id');
