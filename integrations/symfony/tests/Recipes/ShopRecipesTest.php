@@ -21,6 +21,10 @@ use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RedisLock\Tests\Support\Databases;
 use RedisLock\Tests\Support\Environment;
+use Symfony\Bundle\FrameworkBundle\Console\Application;
+use Symfony\Component\Console\Tester\CommandTester;
+use Symfony\Component\Mailer\Event\MessageEvent;
+use Symfony\Component\Mailer\Exception\TransportException;
 
 /** The examples of docs/recipes.md and docs/database-only.md. */
 #[Group('fence')]
@@ -76,6 +80,24 @@ final class ShopRecipesTest extends FenceTestCase
 		};
 		$this->assertSame([true, false], [$book(10, 14), $book(13, 15)]);
 		$this->assertSame([1, 1], $this->column($count));
+	}
+
+	public function testAMailOutlastsAnOutageOfTheMailServer(): void
+	{
+		$day = new DateTimeImmutable('2027-05-10');
+		$this->start('pgsql')->book(7, $day, $day->modify('+1 day'), 'guest@example.com');
+		$refuse = static fn () => throw new TransportException('The mail server is down');
+		$queues = [];
+		for ($attempt = 1; $attempt <= 4; $attempt++) {
+			$this->other->exec("UPDATE messenger_messages SET available_at = '2020-01-01'");
+			$this->entities()->getConnection()->close();
+			$this->app->reboot(null);
+			$this->app->getContainer()->get('event_dispatcher')->addListener(MessageEvent::class, $refuse);
+			$worker = new CommandTester((new Application($this->app))->find('messenger:consume'));
+			$worker->execute(['receivers' => ['mail'], '--limit' => 1, '--time-limit' => 60]);
+			$queues[] = $this->column('SELECT queue_name FROM messenger_messages');
+		}
+		$this->assertSame([['mail'], ['mail'], ['mail'], ['failed']], $queues);
 	}
 
 	public function testTheWebhookAppliesEachEventOnce(): void
