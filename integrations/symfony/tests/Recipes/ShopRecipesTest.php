@@ -52,13 +52,19 @@ final class ShopRecipesTest extends FenceTestCase
 		$recipes = $this->start($driver);
 		$this->entities()->find(Product::class, 1);
 		$this->other->exec('UPDATE product SET stock = 95 WHERE id = 1');
-		$this->assertTrue($recipes->saveProduct(1, 'Renamed', 100, 100));
-		$this->assertFalse($recipes->saveProduct(1, 'Outdated', 120, 100));
+		$this->assertTrue($recipes->saveProduct(1, 'Renamed', 100, 100, 'a'));
+		$this->assertFalse($recipes->saveProduct(1, 'Outdated', 120, 100, 'a'));
 		$this->assertSame(['Renamed'], $this->column('SELECT name FROM product WHERE stock = 95'));
 
-		$this->assertTrue($recipes->saveProduct(1, 'Renamed', 115, 95));
-		$this->assertFails(DomainException::class, static fn () => $recipes->saveProduct(4, 'Missing', 1, 100));
-		$this->assertFenced('product:1', static fn () => $recipes->saveProduct(1, 'Late', 1, 115));
+		$this->assertTrue($recipes->saveProduct(1, 'Renamed', 97, 95, 'a'));
+		$this->other->exec('UPDATE product SET stock = stock - 2 WHERE id = 1');
+		$this->assertTrue($recipes->saveProduct(1, 'Resent', 97, 95, 'a'));
+		$this->assertSame(['Resent'], $this->column('SELECT name FROM product WHERE stock = 95'));
+
+		$this->assertFails(InvalidArgumentException::class, static fn () => $recipes->saveProduct(1, 'Tea', 1, 95, ''));
+		$this->assertTrue($recipes->saveProduct(1, 'Renamed', 115, 95, 'a'));
+		$this->assertFails(DomainException::class, static fn () => $recipes->saveProduct(4, 'Missing', 1, 100, 'a'));
+		$this->assertFenced('product:1', static fn () => $recipes->saveProduct(1, 'Late', 1, 115, 'a'));
 		$this->assertStock([115, 100, 100]);
 	}
 

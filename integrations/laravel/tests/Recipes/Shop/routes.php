@@ -13,6 +13,7 @@ use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Mail;
 use Illuminate\Support\Facades\Route;
 use Illuminate\Validation\ValidationException;
+use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\FencedRoute;
 
 Route::put('/products/{product}', function (Request $request, Product $product) {
@@ -20,13 +21,17 @@ Route::put('/products/{product}', function (Request $request, Product $product) 
 		'name' => 'required|string|max:255',
 		'stock' => 'required|integer|min:0',
 		'shown_stock' => 'required|integer',
+		'form_id' => 'required|uuid',
 	]);
-	DB::transaction(function () use ($product, $form) {
+	$changeStock = function () use ($product, $form) {
+		$unchanged = Product::whereKey($product->id)->where('stock', $form['shown_stock']);
+		if ($unchanged->update(['stock' => $form['stock']]) === 0) {
+			throw ValidationException::withMessages(['stock' => 'The stock has changed. Please check it again.']);
+		}
+	};
+	DB::transaction(function () use ($product, $form, $changeStock) {
 		if ((int) $form['stock'] !== (int) $form['shown_stock']) {
-			$unchanged = Product::whereKey($product->id)->where('stock', $form['shown_stock']);
-			if ($unchanged->update(['stock' => $form['stock']]) === 0) {
-				throw ValidationException::withMessages(['stock' => 'The stock has changed. Please check it again.']);
-			}
+			Fenced::once("stock:$product->id:{$form['stock']}:{$form['form_id']}", $changeStock);
 		}
 		$product->forceFill(['name' => $form['name']])->save();
 	});
