@@ -70,7 +70,10 @@ final class Pgpool
 		// -D discards the status of the last run, which would keep an added backend out of use.
 		$command = ['pgpool', '-n', '-D', '-f', "$this->folder/pgpool.conf", '-F', "$this->folder/pcp.conf"];
 		$this->processes['proxy'] = $this->start($command);
-		$this->await(fn () => new PDO($this->dsn));
+		// It accepts connections before it has found the primary, and until then it sends writes to the first backend.
+		$connect = fn () => new PDO($this->dsn, options: [PDO::ATTR_EMULATE_PREPARES => true]);
+		$roles = fn () => array_column($connect()->query('SHOW pool_nodes')->fetchAll(), 'role');
+		$this->await(fn () => in_array('primary', $roles(), true));
 	}
 
 	/** Lets the standby catch up with the primary, and stay there. */
