@@ -94,16 +94,17 @@ final class ShopRecipesTest extends FenceTestCase
 		$this->start('pgsql')->book(7, $day, $day->modify('+1 day'), 'guest@example.com');
 		$refuse = static fn () => throw new TransportException('The mail server is down');
 		$queues = [];
-		for ($attempt = 1; $attempt <= 4; $attempt++) {
+		// By default, Messenger deletes a mail after its fourth attempt from the failure transport.
+		foreach ([...array_fill(0, 4, 'mail'), ...array_fill(0, 4, 'failed')] as $transport) {
 			$this->other->exec("UPDATE messenger_messages SET available_at = '2020-01-01'");
 			$this->entities()->getConnection()->close();
 			$this->app->reboot(null);
 			$this->app->getContainer()->get('event_dispatcher')->addListener(MessageEvent::class, $refuse);
 			$worker = new CommandTester((new Application($this->app))->find('messenger:consume'));
-			$worker->execute(['receivers' => ['mail'], '--limit' => 1, '--time-limit' => 60]);
+			$worker->execute(['receivers' => [$transport], '--limit' => 1, '--time-limit' => 60]);
 			$queues[] = $this->column('SELECT queue_name FROM messenger_messages');
 		}
-		$this->assertSame([['mail'], ['mail'], ['mail'], ['failed']], $queues);
+		$this->assertSame([...array_fill(0, 3, ['mail']), ...array_fill(0, 5, ['failed'])], $queues);
 	}
 
 	public function testTheWebhookAppliesEachEventOnce(): void
