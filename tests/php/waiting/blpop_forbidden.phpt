@@ -65,7 +65,7 @@ $worker->tell(60.0);
 $queue->redis->must('CONFIG', 'RESETSTAT');
 wait_until(fn () => $queue->commands() >= 2, 'it polls again');
 same(0, $queue->redis->must('EXISTS', side_key(lock_key('job'), 'wait')), 'one that polls does not raise the wait flag: nobody is to be woken');
-same(0, $queue->redis->calls()['blpop'] ?? 0, 'BLPOP is not tried again');
+same(0, $queue->redis->calls()['blpop'] ?? 0, 'BLPOP is not tried again so soon');
 $holder->release();
 $got = $worker->hear();
 check($got['fence'] > 0, 'it gets the lock');
