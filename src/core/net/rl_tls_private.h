@@ -27,10 +27,12 @@ SSL_CTX *rl_tls_settings_get(const rl_endpoint *endpoint, char *problem);
 
 /*
  * Keeps a session that this server has given us, for the next connection with the same settings, address and peer_name.
- * NULL instead of a session: the server ends connections that name one, so none is kept for it any more. True: the
- * caller's reference was taken over.
+ * True: the caller's reference was taken over.
  */
 bool rl_tls_session_keep(const SSL_CTX *settings, const rl_endpoint *endpoint, SSL_SESSION *session);
+
+/* The server has ended a connection that named a session, so none is kept for it until then, by rl_clock_now(). */
+void rl_tls_session_refuse(const SSL_CTX *settings, const rl_endpoint *endpoint, int64_t until);
 
 /* A session for a connection to this server. The caller frees it. NULL: there is none. */
 SSL_SESSION *rl_tls_session_take(const SSL_CTX *settings, const rl_endpoint *endpoint);
