@@ -4,7 +4,9 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Tests;
 
 use PDOException;
+use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\Diagnosis;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Server;
@@ -30,5 +32,20 @@ final class IdleTransactionTest extends TestCase
 		$this->assertFails(PDOException::class, 'connection', $first);
 		$this->assertTrue($hasRun);
 		$this->assertSame(1, $next->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
+	}
+
+	#[TestWith(['lock_timeout = 0', true])]
+	#[TestWith(["idle_in_transaction_session_timeout = '24h'", true])]
+	#[TestWith(["idle_in_transaction_session_timeout = '2min'", false])]
+	#[TestWith(["idle_in_transaction_session_timeout = '1h'", false])]
+	#[TestWith(["lock_timeout = '1500ms'", false])]
+	#[TestWith(["statement_timeout = '30s'", false])]
+	public function testDoctorHintsAtAnEndlessWait(string $setting, bool $isFound): void
+	{
+		$pdo = Server::fresh('pgsql')->connect();
+		$pdo->exec("SET lock_timeout = 0; SET $setting");
+		$this->assertSame($isFound ? ['hint fence-table-endless-wait'] : [], array_keys(self::findings($pdo)));
+		$unused = (new Diagnosis(false, ''))->examine('main', static fn () => [$pdo, 'redislock_fences']);
+		$this->assertSame([], $unused, 'the application does not use the table');
 	}
 }
