@@ -45,25 +45,27 @@ function parts_of(string $path): Generator
 }
 
 /**
- * The name and the contents of the file identify an import. If either differs, the import starts at the first row, so
- * the file must not change until it is finished.
+ * The file must not change until its import is finished, or the import starts again at the first row.
  *
+ * @param string $name the lock's name, such as a supplier's. Only one import of each name runs at a time
+ * @param string $delivery an ID that a retry repeats. A new file needs a new ID, even if its contents are not new
  * @param callable(PDO, list<string|null>): mixed $save writes one row
  * @return int the number of rows that this run has imported
  * @throws RedisLock\NotAcquiredException if another worker is running an import of this name
  */
-function import(PDO $db, string $name, string $path, callable $save): int
+function import(PDO $db, string $name, string $delivery, string $path, callable $save): int
 {
 	$digest = hash_file('sha256', $path) ?: throw new RuntimeException("cannot read $path");
+	$id = "import:$name:$delivery:$digest";
 	$lock = new RedisLock("import:$name", ttl: 30.0, renewFor: 6 * 3600.0); // longer than the longest import
 
-	return $lock->synchronized(function (int $fence, RedisLock $lock) use ($db, $path, $digest, $save): int {
+	return $lock->synchronized(function (int $fence, RedisLock $lock) use ($db, $path, $id, $save): int {
 		$guard = new FenceGuard($db);
 		$imported = 0;
 		foreach (parts_of($path) as $part => $rows) {
 			$lock->assertHeld();
 			$saveAll = fn () => array_map(fn (array $row) => $save($db, $row), $rows);
-			if ($guard->once($lock->name, $fence, "$lock->name:$digest:$part", $saveAll)) {
+			if ($guard->once($lock->name, $fence, "$id:$part", $saveAll)) {
 				$imported += count($rows);
 			}
 		}
@@ -73,4 +75,4 @@ function import(PDO $db, string $name, string $path, callable $save): int
 
 $save = fn (PDO $db, array $row) => $db->prepare('INSERT INTO price VALUES (?, ?)')->execute($row);
 $path = "data:text/plain,apple,10\npear,12\nplum,9"; // use the path of your file here
-echo import($db, 'prices', $path, $save), " rows imported\n";
+echo import($db, 'prices', 'upload-42', $path, $save), " rows imported\n";

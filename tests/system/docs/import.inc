@@ -24,26 +24,29 @@ $midway = fn (callable $happens) => function (PDO $db, array $row) use ($save, $
 $saved();
 
 $dies = $midway(fn () => throw new DomainException('it dies'));
-throws(DomainException::class, fn () => import($db, 'dies', $csv, $dies), 'a worker dies');
+throws(DomainException::class, fn () => import($db, 'dies', '1', $csv, $dies), 'a worker dies');
 same(false, $db->inTransaction(), 'its part is rolled back');
-same(700, import($db, 'dies', $csv, $save), 'the next one goes on');
-same(0, import($db, 'dies', $csv, $save), 'a finished import is not repeated');
+same(700, import($db, 'dies', '1', $csv, $save), 'the next one goes on');
+same(0, import($db, 'dies', '1', $csv, $save), 'a finished import is not repeated');
 same(range(1, 1200), $saved(), 'each row is there once');
 
-same(1, import($db, 'dies', 'data:text/plain,b,1', $save), 'a new file under that name is imported');
-same(0, import($db, 'empty', 'data:text/plain,', $save), 'an empty file');
-throws(RuntimeException::class, fn () => @import($db, 'missing', 'missing.csv', $save), 'a missing file', 'missing');
+same(1, import($db, 'dies', '1', 'data:text/plain,b,1', $save), 'a new file under that name is imported');
+same(1200, import($db, 'dies', '2', $csv, $save), 'so is a new file with the contents of an earlier one');
+same(0, import($db, 'empty', '1', 'data:text/plain,', $save), 'an empty file');
+$missing = fn () => @import($db, 'missing', '1', 'missing.csv', $save);
+throws(RuntimeException::class, $missing, 'a missing file', 'missing');
 $saved();
 
-$second = fn () => import($db, 'busy', $csv, $save);
-import($db, 'busy', $csv, $midway(fn () => throws(RedisLock\NotAcquiredException::class, $second, 'a second start')));
+$second = fn () => import($db, 'busy', '1', $csv, $save);
+$meets = $midway(fn () => throws(RedisLock\NotAcquiredException::class, $second, 'a second start'));
+import($db, 'busy', '1', $csv, $meets);
 same(range(1, 1200), $saved(), 'each row is there once');
 
 $loses = $midway(fn () => (new RedisLock\Client())->forceRelease('import:lost'));
-throws(RedisLock\LostException::class, fn () => import($db, 'lost', $csv, $loses), 'the lock is lost');
-import($db, 'lost', $csv, $save);
+throws(RedisLock\LostException::class, fn () => import($db, 'lost', '1', $csv, $loses), 'the lock is lost');
+import($db, 'lost', '1', $csv, $save);
 same(range(1, 1200), $saved(), 'each row is there once');
 
 $overtaken = $midway(fn () => (new FenceGuard($db))->check('import:late', FenceGuard::MAX_FENCE));
-throws(StaleFenceException::class, fn () => import($db, 'late', $csv, $overtaken), 'another worker has taken over');
+throws(StaleFenceException::class, fn () => import($db, 'late', '1', $csv, $overtaken), 'another worker took over');
 same(range(1, 1000), $saved(), 'the late one writes no further part');
