@@ -38,7 +38,7 @@ function cached(object $cache, string $key, int $seconds, callable $compute): mi
 	try {
 		// The first try has no wait, because a wait also retries failures.
 		if ($lock->acquire() === null) {
-			$lock->acquire(wait: 5.0); // go on even without the lock: computing twice only wastes time
+			$lock->acquire(wait: 10.0); // as long as the TTL; then go on, because computing twice only wastes time
 		}
 	} catch (RedisLock\RedisLockException) {
 		// Without Redis each request computes the value itself.
