@@ -35,7 +35,7 @@ prepare_versions() {
 	while read -r -u 5 version commit; do
 		build_release "$commit"
 		TEST_VERSIONS+=$version$'\t'$released$'\t'$released/redislock.so$'\n'
-	done 5< <(list_releases)
+	done 5< <(compared_releases)
 	built=$("$root/scripts/build" default | tail -n 1)
 	cp "$built" "$work/redislock.so"
 	TEST_VERSIONS+=current$'\t'$root$'\t'$work/redislock.so
