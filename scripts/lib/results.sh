@@ -65,16 +65,24 @@ copy_results() {
 
 count() { awk -F'\t' -v status="$1" '$1 == status { n++ } END { print n + 0 }' "$results"; }
 
+# seconds_without_lanes PID: leaves out the lanes that have ended. The kernel adds their time to that shell's, so it
+# would count for the group that the shell is running at that moment.
+seconds_without_lanes() {
+	local lanes=0
+	[ ! -f "$results.lanes" ] || lanes=$(paste -sd+ "$results.lanes")
+	echo $(($(processor_seconds "$1") - lanes))
+}
+
 # Runs a group of tests and says how it went and how long it took; nothing, if --filter leaves none of it.
 group() {
 	local title=$1 passed failed skipped start=$SECONDS shell=$BASHPID used
 	shift
-	used=$(processor_seconds "$shell")
+	used=$(seconds_without_lanes "$shell")
 	passed=$(count PASS) failed=$(count FAIL) skipped=$(count SKIP)
 	[ -n "${filter:-}" ] || printf '== %s\n' "$title"
 	"$@"
 	passed=$(($(count PASS) - passed)) failed=$(($(count FAIL) - failed)) skipped=$(($(count SKIP) - skipped))
-	used=$(($(processor_seconds "$shell") - used))
+	used=$(($(seconds_without_lanes "$shell") - used))
 	[ -z "${filter:-}" ] || [ $((passed + failed + skipped)) -gt 0 ] || return 0
 	printf '   %s: %s passed, %s failed, %s skipped in %s s, processor %s s\n' "$title" $passed $failed $skipped \
 		$((SECONDS - start)) $used
