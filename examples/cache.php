@@ -34,11 +34,12 @@ function cached(object $cache, string $key, int $seconds, callable $compute): mi
 	if ($entry !== null) {
 		return $entry[0];
 	}
-	$lock = new RedisLock("cache:$key", ttl: 10.0); // longer than $compute takes
+	$ttl = 10.0; // longer than $compute takes
+	$lock = new RedisLock("cache:$key", $ttl);
 	try {
 		// The first try has no wait, because a wait also retries failures.
 		if ($lock->acquire() === null) {
-			$lock->acquire(wait: 10.0); // as long as the TTL; then go on, because computing twice only wastes time
+			$lock->acquire(wait: $ttl); // then go on even without the lock, because computing twice only wastes time
 		}
 	} catch (RedisLock\RedisLockException) {
 		// Without Redis each request computes the value itself.

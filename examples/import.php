@@ -48,13 +48,17 @@ function parts_of(string $path): Generator
  * The file must not change until its import is finished, or the import starts again at the first row.
  *
  * @param string $name the lock's name, such as a supplier's. Only one import of each name runs at a time
- * @param string $delivery an ID that a retry repeats. A new file needs a new ID, even if its contents are not new
+ * @param string $delivery the ID of this file's arrival, such as its upload's key. A retry must pass the same ID, and
+ *        a new file needs a new ID even if an earlier file had the same name and contents
  * @param callable(PDO, list<string|null>): mixed $save writes one row
  * @return int the number of rows that this run has imported
  * @throws RedisLock\NotAcquiredException if another worker is running an import of this name
  */
 function import(PDO $db, string $name, string $delivery, string $path, callable $save): int
 {
+	if (trim($delivery) === '') {
+		throw new InvalidArgumentException('the delivery has no ID');
+	}
 	$digest = hash_file('sha256', $path) ?: throw new RuntimeException("cannot read $path");
 	$id = "import:$name:$delivery:$digest";
 	$lock = new RedisLock("import:$name", ttl: 30.0, renewFor: 6 * 3600.0); // longer than the longest import

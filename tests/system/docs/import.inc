@@ -32,6 +32,8 @@ same(range(1, 1200), $saved(), 'each row is there once');
 
 same(1, import($db, 'dies', '1', 'data:text/plain,b,1', $save), 'a new file under that name is imported');
 same(1200, import($db, 'dies', '2', $csv, $save), 'so is a new file with the contents of an earlier one');
+same(0, import($db, 'dies', '2', $csv, $save), 'but only once');
+throws(InvalidArgumentException::class, fn () => import($db, 'dies', '', $csv, $save), 'a delivery without an ID');
 same(0, import($db, 'empty', '1', 'data:text/plain,', $save), 'an empty file');
 $missing = fn () => @import($db, 'missing', '1', 'missing.csv', $save);
 throws(RuntimeException::class, $missing, 'a missing file', 'missing');
