@@ -1,0 +1,74 @@
+<?php
+
+/*
+ * No reply reaches the wrong call, whatever a daemon prints after it has closed its standard streams.
+ *
+ * The arguments are PREDIS or PHPREDIS, and the autoloader.
+ */
+declare(strict_types=1);
+
+require __DIR__ . '/../../../tests/php/include/process.inc';
+
+// Redis would answer this text without an error, so nothing would show that the replies have shifted.
+const DAEMON = <<<'PHP'
+	[, $autoloader, $dsn, $result, $kind] = $argv;
+	require $autoloader;
+	ignore_user_abort(true);
+	if ($kind !== 'is started without its output') {
+		fclose(STDOUT);
+	}
+	$client = new RedisLock\Client($dsn, timeout: 30.0);
+	$client->lock('free')->synchronized(fn () => null);
+	if ($kind === 'has lost its first connection') {
+		// phpredis replaces a closed connection by itself, in the middle of the next command.
+		$admin = stream_socket_client($dsn);
+		fwrite($admin, "CLIENT KILL TYPE normal SKIPME yes\r\n");
+		fgets($admin);
+		fclose($admin);
+		$client->lock('free')->synchronized(fn () => null);
+	}
+	echo "ping\n";
+	$isFree = !file_exists('/proc/self/fd/1');
+	file_put_contents($result, json_encode([$client->lock('held')->acquire(), $isFree]));
+	PHP;
+
+putenv('TEST_PHP_EXTRA_ARGS=' . getenv("TEST_$argv[1]"));
+$server = RedisServer::start();
+$server->connect()->must('SET', 'redislock:held', 'another', 'EX', 600);
+$kinds = ['closes its output' => '', 'has lost its first connection' => '', 'is started without its output' => '>&-'];
+foreach ($kinds as $kind => $redirection) {
+	$server->connect()->must('CONFIG', 'RESETSTAT');
+	$arguments = array_map(escapeshellarg(...), [DAEMON, $argv[2], $server->dsn(), "$server->dir/$kind", $kind]);
+	exec(php_command() . ' -r ' . implode(' ', $arguments) . " $redirection");
+	same(0, $server->connect()->calls()['ping'] ?? 0, "a daemon that $kind prints nothing to Redis");
+	same('[null,true]', @file_get_contents("$server->dir/$kind"), 'it gets no held lock, and could reopen its output');
+}
+
+// An error that no command has asked for comes before the reply, which is a fencing token.
+const PROXY = <<<'PHP'
+	$listener = stream_socket_server('tcp://127.0.0.1:0');
+	tell(stream_socket_get_name($listener, false));
+	$first = stream_socket_accept($listener, 60);
+	fread($first, 65536);
+	fwrite($first, "-ERR unknown command\r\n\$16\r\n1800000000000000\r\n");
+	$second = stream_socket_accept($listener, 60);
+	$redis = stream_socket_client("unix://$argument");
+	while ($command = stream_socket_recvfrom($second, 65536)) {
+		fwrite($redis, $command);
+		fwrite($second, fread($redis, 65536));
+	}
+	PHP;
+const JOBS = <<<'PHP'
+	require $argument[0];
+	$client = new RedisLock\Client("redis://$argument[1]", timeout: 30.0);
+	try {
+		$client->lock('first')->acquire();
+	} catch (RedisLock\ServerException $problem) {
+		echo json_encode([$problem->redisCode, $client->lock('held')->acquire()]);
+	}
+	PHP;
+$proxy = new Worker(PROXY, $server->socket);
+$jobs = new Worker(JOBS, [$argv[2], $proxy->hear()]);
+same(['output' => '["ERR",null]', 'status' => 0], $jobs->end(), 'the call after a stray error reads its own reply');
+done();
+exit(Checks::$failed > 0 ? 1 : 0);
