@@ -39,6 +39,17 @@ final class Booking implements ShouldQueue
 	}
 }
 
+/** Its middleware travels in the payload. Fenced::writes() stores another wait in 1.3.0 than in later versions. */
+final class QueuedBooking implements ShouldQueue
+{
+	use Queueable;
+
+	public function handle(): void
+	{
+		Fenced::once('queued', book(...));
+	}
+}
+
 function start(string $socket, string $database): void
 {
 	laravel_application($socket)['config']->set([
@@ -73,6 +84,7 @@ function write(string $socket): array
 	dispatch_sync(new Booking('gave up', releases: true, writes: false));
 	dispatch_sync(new Booking('resolved', releases: true, writes: false));
 	withoutLock('without a lock');
+	dispatch((new QueuedBooking())->through([Fenced::writes('bookings')]));
 	$marks = DB::table('redislock_fences')->where('checks', '<', 0)->count();
 	same(class_exists(Once::class) ? 3 : 0, $marks, 'the ids of the released jobs are marked');
 	if (resolveMark('resolved')) {
@@ -107,4 +119,6 @@ function read(string $socket, array $written): void
 		withoutLock($id);
 	}
 	same(4, DB::table('bookings')->value('n'), 'only the new id runs');
+	Artisan::call('queue:work', ['--once' => true, '--sleep' => 0]);
+	same(5, DB::table('bookings')->value('n'), 'the queued job runs with its middleware');
 }
