@@ -5,11 +5,16 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests\Support;
 
 use App\Models\Counter;
+use ArrayObject;
 use Closure;
+use Illuminate\Log\Events\MessageLogged;
 use Illuminate\Routing\Route as Registered;
+use Illuminate\Support\Facades\Event;
 use Illuminate\Support\Facades\Route;
 use LogicException;
 use RedisLock\Laravel\FencedRoute;
+use RedisLock\Worker\Report;
+use ReflectionProperty;
 
 /** For tests of FencedRoute. Member 1 belongs to counter 1, which has one note. */
 abstract class RouteTestCase extends RunTestCase
@@ -53,6 +58,20 @@ abstract class RouteTestCase extends RunTestCase
 	): Registered {
 		return Route::post($uri, $action ?? static fn (Counter $counter) => self::add($counter))
 			->middleware([...$early, 'api', ...$others, FencedRoute::using($names, wait: 0)]);
+	}
+
+	/** Switches to the environment, and collects what FencedRoute logs there, as if the process had just started. */
+	protected function collectLogOf(string $environment): ArrayObject
+	{
+		$this->useEnvironment($environment);
+		(new ReflectionProperty(Report::class, 'made'))->setValue(null, []);
+		$log = new ArrayObject();
+		Event::listen(static function (MessageLogged $event) use ($log): void {
+			if (stripos($event->message, 'route') !== false) {
+				$log[] = $event->message;
+			}
+		});
+		return $log;
 	}
 
 	protected function assertRefused(string $path, string $message): void
