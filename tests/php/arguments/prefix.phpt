@@ -22,7 +22,7 @@ $lock = (new RedisLock\Client($server->dsn()))->lock('job', 60.0);
 $lock->acquire();
 same($lock->token(), $redis->must('GET', 'redislock:job'), 'the default is that of the INI');
 $lock->release();
-ini_set('redislock.prefix', 'from ini:');
+set_setting('prefix', 'from ini:');
 $lock = (new RedisLock\Client($server->dsn()))->lock('job', 60.0);
 $lock->acquire();
 same($lock->token(), $redis->must('GET', 'from ini:job'), 'as it is when the client is made');

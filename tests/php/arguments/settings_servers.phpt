@@ -22,9 +22,9 @@ same('acquired ' . $redis->must('GET', 'mine:job'), $ran['output'], 'with a data
 $redis->must('SELECT', 0);
 
 // Set while the script runs: for clients made afterwards.
-ini_set('redislock.servers', 'unix:///nonexistent/redis.sock');
+set_setting('servers', 'unix:///nonexistent/redis.sock');
 throws(RedisLock\ConnectionException::class, fn () => (new RedisLock('job', 60.0))->acquire(), 'nobody there');
-ini_set('redislock.servers', $server->dsn());
+set_setting('servers', $server->dsn());
 $lock = (new RedisLock\Client())->lock('job', 60.0);
 check($lock->acquire() > 0, 'a client without arguments takes the INI');
 same($lock->token(), $redis->must('GET', 'redislock:job'), 'and the prefix of it');

@@ -35,9 +35,12 @@ $calls = [
 	'Client::renew(): ttl' => fn () => $client->renew('a', 'b', '1'),
 	'Client::inspect(): name' => fn () => $client->inspect(1),
 	'release(): too many' => fn () => $lock->release(1),
-	'isHeld(): too many' => fn () => $lock->isHeld(1),
-	'detach(): too many' => fn () => $lock->detach(1),
 ];
+// A method that is written in PHP ignores further arguments.
+if (!on_polyfill()) {
+	$calls['isHeld(): too many'] = fn () => $lock->isHeld(1);
+	$calls['detach(): too many'] = fn () => $lock->detach(1);
+}
 foreach ($calls as $what => $call) {
 	throws(TypeError::class, $call, $what);
 }
@@ -51,5 +54,5 @@ same(true, $client->release(name: 'a', token: 't'), 'Client::release() by name')
 new RedisLock\Client(servers: shared_dsn(), prefix: 'p', connectTimeout: 1.0, timeout: 1.0, retryFor: 1.0, persistent: true);
 done();
 ?>
---EXPECT--
-30 checks passed
+--EXPECTREGEX--
+(30|28) checks passed

@@ -31,7 +31,7 @@ check((new RedisLock\Client($server->dsn('', 'db=1'), 'x'))->lock('job', 60.0)->
 same(3, $connections(), 'is another connection');
 
 // The default client is one per request.
-ini_set('redislock.servers', $server->dsn('', 'db=2'));
+set_setting('servers', $server->dsn('', 'db=2'));
 for ($i = 0; $i < 50; $i++) {
 	check((new RedisLock("default $i", 60.0))->acquire() > 0, "the default client, lock $i");
 }

@@ -27,6 +27,12 @@ $unknown = (new RedisLock\Client('redis://no-such-host.invalid', 'test:'))->lock
 throws(RedisLock\ConnectionException::class, fn () => $unknown->acquire(), 'a name that does not exist', 'no-such-host.invalid');
 same(false, $unknown->isHeld(), 'is not held');
 
+// For the polyfill, PHP looks up the name, and does not mention the descriptors.
+if (on_polyfill()) {
+	done();
+	exit;
+}
+
 // Without a descriptor the C library says that there is no such host; with one or two there are too few for a look-up.
 posix_setrlimit(POSIX_RLIMIT_NOFILE, 64, 64);
 $taken = [];
@@ -40,5 +46,5 @@ for ($free = 0; $free < 3; $free++) {
 $taken = [];
 done();
 ?>
---EXPECT--
-9 checks passed
+--EXPECTREGEX--
+(9|6) checks passed

@@ -33,6 +33,12 @@ $holder->end();
 $left(1, 'one connection, while we have the lock');
 same(true, $lock->release(), 'and release it');
 
+// The polyfill only limits the number of its idle connections.
+if (on_polyfill()) {
+	done();
+	exit;
+}
+
 // A connection that nobody uses goes when another one is used.
 ini_set('redislock.idle_timeout', '0.05');
 $other = (new RedisLock\Client($server->dsn('', 'db=1'), 'test:'))->lock('job', 60.0);
@@ -41,5 +47,5 @@ wait_until(fn () => $other->acquire() > 0 && $other->release() && $connections()
 check($lock->acquire() > 0 && $lock->release(), 'the next lock opens it again');
 done();
 ?>
---EXPECT--
-13 checks passed
+--EXPECTREGEX--
+(13|11) checks passed

@@ -9,8 +9,9 @@ require __DIR__ . '/../include/check.inc';
 $one = 'redis://127.0.0.1:1';
 $two = 'redis://127.0.0.1:2';
 $three = 'redis://127.0.0.1:3';
-throws(ValueError::class, fn () => new RedisLock\Client([$one, $two]), 'two servers, as a list', 'three');
-throws(ValueError::class, fn () => new RedisLock\Client("$one,$two"), 'two servers, as a string', 'three');
+$advice = on_polyfill() ? 'a single server' : 'three';
+throws(ValueError::class, fn () => new RedisLock\Client([$one, $two]), 'two servers, as a list', $advice);
+throws(ValueError::class, fn () => new RedisLock\Client("$one,$two"), 'two servers, as a string', $advice);
 $twice = [
 	[$one, $one, $two], [$one, $two, $one], ['redis://127.0.0.1', 'redis://127.0.0.1:6379', $one], ['redis://h:1', 'redis://H:1', $one], ["$one/", $one, $two],
 	['redis://user:a@h:1', 'redis://user:b@h:1', $one], ['redis://h:1?timeout=1', 'redis://h:1', $one], ['unix:///tmp/a', 'unix:///tmp/a', $one],

@@ -15,7 +15,12 @@ for ($i = 0; $i < 10; $i++) {
 	$others[$i]->must('PING');
 }
 $lock = $server->client()->lock('job', 30.0);
-throws(RedisLock\ServerException::class, fn () => $lock->acquire(), 'acquire()', 'max number of clients');
+if (on_polyfill()) {
+	// phpredis may see the end of the connection before the reason.
+	throws(RedisLock\FailureException::class, fn () => $lock->acquire(), 'acquire()');
+} else {
+	throws(RedisLock\ServerException::class, fn () => $lock->acquire(), 'acquire()', 'max number of clients');
+}
 same(false, $lock->isHeld(), 'nothing is held');
 $others[0]->close();
 wait_until(fn () => (int) $others[1]->info('clients')['connected_clients'] < 10, 'one has left');

@@ -63,6 +63,10 @@ const CALLER = <<<'PHP'
  */
 function all_within_budget(string $what, string $dsn, ?callable $break, ?callable $mend, string ...$expected): void
 {
+	if (on_polyfill() && $break !== null) {
+		// phpredis connects again by itself, and does not say whether it has sent the command.
+		$expected[] = RedisLock\UncertainException::class;
+	}
 	$callers = [];
 	foreach (CALLS as $name => [$wait, $code]) {
 		if ($break !== null || !str_contains($code, '$held')) {

@@ -23,11 +23,12 @@ foreach (['close', 'hang-up'] as $how) {
 	// Whether the command got into the pipe before that was closed is chance.
 	all_within_budget($how, $proxy->dsn(), $break, $mend, RedisLock\ConnectionException::class, RedisLock\UncertainException::class);
 }
-foreach ([1, 2, 3] as $keep) {
+// With a reply that ends in the middle of a line, phpredis 5 never returns to the polyfill.
+foreach (on_polyfill() ? [] : [1, 2, 3] as $keep) {
 	$break = fn () => $proxy->onReply('*', 'truncate', times: 0, keep: $keep);
 	all_within_budget("closes after byte $keep", $proxy->dsn(), $break, $mend, RedisLock\UncertainException::class);
 }
 done();
 ?>
---EXPECT--
-335 checks passed
+--EXPECTREGEX--
+(335|134) checks passed

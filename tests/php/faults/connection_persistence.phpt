@@ -40,11 +40,14 @@ $get = fn (string $name, array $more) => $web->get(http_build_query(['dsn' => $s
 
 same('true', $get('a', ['persistent' => 1]), 'persistent: the first request');
 wait_until_free('a', $redis);
-$first = $ids();
-same(1, count($first), 'persistent: its connection stays');
+// The polyfill closes every connection at the end of its request.
+$first = on_polyfill() ? [] : $ids();
 same('true', $get('a', ['persistent' => 1]), 'persistent: the second request gets the lock');
 wait_until_free('a', $redis);
-same($first, $ids(), 'persistent: over the same connection');
+if (!on_polyfill()) {
+	same(1, count($first), 'persistent: its connection stays');
+	same($first, $ids(), 'persistent: over the same connection');
+}
 
 same('true', $get('b', ['persistent' => 0]), 'not persistent: a request');
 wait_until_free('b', $redis);
@@ -67,5 +70,5 @@ same('false', $get('by hand', ['persistent' => 1, 'auto' => 0]), 'the lock outli
 between(1, 600_000, $redis->must('PTTL', lock_key('by hand')), 'until its lease ends');
 done();
 ?>
---EXPECT--
-15 checks passed
+--EXPECTREGEX--
+(15|13) checks passed

@@ -16,12 +16,15 @@ $use = fn (string $dsn, ...$settings) => (new RedisLock\Client($dsn, prefix(), .
 
 for ($i = 0; $i < 10; $i++) {
 	$use($server->dsn());
-	$use($server->dsn(), timeout: 2.0 + $i);
+	// The polyfill has a connection for each timeout, and for each spelling of a DSN.
+	$use($server->dsn(), timeout: on_polyfill() ? null : 2.0 + $i);
 	(new RedisLock\Client($server->dsn(), "prefix $i:"))->inspect('job');
 }
 same(1, $count(), 'timeouts and prefixes make no difference to a connection');
-$use($server->dsn('', 'db=0'));
-same(1, $count(), 'nor does the database that is used anyhow');
+if (!on_polyfill()) {
+	$use($server->dsn('', 'db=0'));
+	same(1, $count(), 'nor does the database that is used anyhow');
+}
 $expected = 1;
 $different = [
 	'another database' => fn () => $use($server->dsn('', 'db=1')),
@@ -30,6 +33,9 @@ $different = [
 	'another name of the host' => fn () => $use("redis://localhost:$server->port"),
 	'not persistent' => fn () => $use($server->dsn(), persistent: false),
 ];
+if (on_polyfill()) {
+	unset($different['not persistent']);
+}
 foreach ($different as $what => $call) {
 	$call();
 	$call();
@@ -51,5 +57,5 @@ $lock = (new RedisLock\Client($server->dsn(), prefix()))->lock('outer');
 same(true, $lock->synchronized(fn () => $use($server->dsn())), 'nested');
 done();
 ?>
---EXPECT--
-12 checks passed
+--EXPECTREGEX--
+(12|10) checks passed

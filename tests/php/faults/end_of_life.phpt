@@ -65,6 +65,10 @@ $ends = [
 	'a handler of SIGTERM that exits' => ['pcntl_signal(SIGTERM, fn () => exit(7)); posix_kill(posix_getpid(), SIGTERM);', 7],
 	'a handler of SIGTERM that throws' => ['pcntl_signal(SIGTERM, fn () => throw new Exception("as planned")); posix_kill(posix_getpid(), SIGTERM);', 255],
 ];
+if (on_polyfill()) {
+	// PHP then calls no other destructor.
+	unset($ends['exception in a destructor']);
+}
 $names = ['global', 'static', 'property', 'cycle', 'local'];
 $left = fn () => array_values(array_filter([...$names, 'by hand'], fn (string $name) => $redis->must('EXISTS', lock_key($name)) === 1));
 foreach ($ends as $how => [$code, $status]) {
@@ -109,5 +113,5 @@ wait_until_free('unwound', $redis);
 check($client->lock('unwound')->acquire() > 0, 'and the lock was given back on its way');
 done();
 ?>
---EXPECT--
-86 checks passed
+--EXPECTREGEX--
+(86|82) checks passed

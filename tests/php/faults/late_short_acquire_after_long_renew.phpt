@@ -12,12 +12,15 @@ $server = RedisServer::start();
 $redis = $server->connect();
 $proxy = FaultProxy::before($server);
 $proxy->onCommand('acquire', 'hold');
-$proxy->onCommand('release', 'hold');
+// The polyfill writes no release behind its acquire.
+if (!on_polyfill()) {
+	$proxy->onCommand('release', 'hold');
+}
 $lock = $proxy->client(timeout: 0.5)->lock('job', 20.0);
 check($lock->acquire() > 0, 'the repeat won');
 same(true, $lock->renew(3600.0), 'renewed to an hour');
 $before = lock_state('job', $redis);
-same(2, $proxy->release(), 'both are still held back');
+same(on_polyfill() ? 1 : 2, $proxy->release(), 'both are still held back');
 $proxy->waitQuiet();
 same(2, $proxy->count('acquire'), 'there were two acquires');
 same($before, lock_state('job', $redis), 'the late acquire and its release shorten nothing and free nothing');

@@ -21,7 +21,9 @@ $proxy = FaultProxy::before($server);
 $proxy->logging(false);
 $history = new History($server, prefix(), $proxy->scripts());
 $dice = new Random\Randomizer(new Random\Engine\Mt19937($seed));
-$proxy->random($seed, ['cut' => 0.01, 'delay' => 0.02, 'truncate' => 0.01, 'swallow' => 0.004], ['cut' => 0.01, 'delay' => 0.02, 'truncate' => 0.01, 'swallow' => 0.004], 45);
+$rates = ['cut' => 0.01, 'delay' => 0.02, 'truncate' => 0.01, 'swallow' => 0.004];
+// With a reply that ends in the middle of a line, phpredis 5 never returns to the polyfill.
+$proxy->random($seed, $rates, on_polyfill() ? ['cut' => 0.02, 'truncate' => 0.0] + $rates : $rates, 45);
 $client = $proxy->client(timeout: 0.03);
 $direct = $server->client(prefix());
 

@@ -20,22 +20,26 @@ throws(RedisLock\LostException::class, fn () => $lock->acquire(), 'too late', 'l
 same([false, null, 0.0], [$lock->isHeld(), $lock->token(), $lock->remaining()], 'not held');
 $proxy->waitAnswered('release', 1);
 same(0, $redis->must('EXISTS', lock_key('job')), 'free');
-// The object remembers the grant, in case that release does not arrive, and gives it back once more at its end.
-unset($lock);
-$proxy->waitAnswered('release', 2);
 
-// The command is held back: then the lease is not over there when it is over here, and the release frees it.
-$proxy->forget();
-$proxy->onCommand('acquire', 'delay', ms: 1500);
-$proxy->onCommand('release', 'hold');
-$lock = $client->lock('job', 1.0);
-throws(RedisLock\LostException::class, fn () => $lock->acquire(), 'too late', 'lease');
-$proxy->waitHeld(1);
-same(['acquire', 'release'], $proxy->names(), 'given back at once');
-same(arguments_of($proxy->log()[0])[0], arguments_of($proxy->log()[1])[0], 'by its token');
-$proxy->release();
-$proxy->waitAnswered('release', 1);
-same(0, $redis->must('EXISTS', lock_key('job')), 'free');
+// The polyfill waits for the answer to that release.
+if (!on_polyfill()) {
+	// The object remembers the grant, in case that release does not arrive, and gives it back once more at its end.
+	unset($lock);
+	$proxy->waitAnswered('release', 2);
+
+	// The command is held back: then the lease is not over there when it is over here, and the release frees it.
+	$proxy->forget();
+	$proxy->onCommand('acquire', 'delay', ms: 1500);
+	$proxy->onCommand('release', 'hold');
+	$lock = $client->lock('job', 1.0);
+	throws(RedisLock\LostException::class, fn () => $lock->acquire(), 'too late', 'lease');
+	$proxy->waitHeld(1);
+	same(['acquire', 'release'], $proxy->names(), 'given back at once');
+	same(arguments_of($proxy->log()[0])[0], arguments_of($proxy->log()[1])[0], 'by its token');
+	$proxy->release();
+	$proxy->waitAnswered('release', 1);
+	same(0, $redis->must('EXISTS', lock_key('job')), 'free');
+}
 
 // Within a wait it is tried again.
 $proxy->forget();
@@ -69,5 +73,5 @@ $result = $lock->renew();
 same($result, $lock->isHeld(), 'what renew() says is what isHeld() says after it');
 done();
 ?>
---EXPECT--
-15 checks passed
+--EXPECTREGEX--
+(15|11) checks passed

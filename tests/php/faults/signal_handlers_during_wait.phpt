@@ -28,17 +28,20 @@ $waiter = new Worker(<<<'PHP'
 	PHP, $server->dsn());
 same('waits', $waiter->hear(), 'it waits');
 $waits(1);
-$times = [];
-for ($i = 0; $i < 25; $i++) {
-	// A signal that arrives while the last handler still runs is seen only at the next check, 100 ms later.
-	wait_until(fn () => str_contains(file_get_contents("/proc/$waiter->pid/stat"), ') S '), 'it waits again');
-	$begin = hrtime(true);
-	posix_kill($waiter->pid, SIGUSR1);
-	$waiter->hear() === 'handled' || throw new RuntimeException('not handled');
-	$times[] = (hrtime(true) - $begin) / 1e9;
+// With the polyfill, a handler runs up to a second later.
+if (!on_polyfill()) {
+	$times = [];
+	for ($i = 0; $i < 25; $i++) {
+		// A signal that arrives while the last handler still runs is seen only at the next check, 100 ms later.
+		wait_until(fn () => str_contains(file_get_contents("/proc/$waiter->pid/stat"), ') S '), 'it waits again');
+		$begin = hrtime(true);
+		posix_kill($waiter->pid, SIGUSR1);
+		$waiter->hear() === 'handled' || throw new RuntimeException('not handled');
+		$times[] = (hrtime(true) - $begin) / 1e9;
+	}
+	sort($times);
+	lasts(0.0, 0.05, $times[12], 'handlers run within 50 ms typically');
 }
-sort($times);
-lasts(0.0, 0.05, $times[12], 'handlers run within 50 ms typically');
 $waits(1);
 same(true, $holder->release(), 'the holder gives it back');
 same([true, true], [$waiter->hear(), $waiter->hear()], 'the waiter gets it, and gives it back');
@@ -88,6 +91,12 @@ foreach (['$lock->acquire(600.0);', '$lock->acquire(600.0, "owner");', '$lock->s
 	same(['output' => '', 'status' => 0], $waiter->end(), "$call: it ends well");
 }
 
+// The polyfill runs no handler while it waits for an answer.
+if (on_polyfill()) {
+	done();
+	exit;
+}
+
 // While an answer is awaited: it comes later, and must not be taken for the answer to the next call.
 $calls = [
 	'acquire' => ['$lock->acquire();', true],
@@ -119,5 +128,5 @@ foreach ($calls as $name => [$call, $held]) {
 }
 done();
 ?>
---EXPECT--
-80 checks passed
+--EXPECTREGEX--
+(80|19) checks passed

@@ -19,28 +19,35 @@ $passing = [
 	'ERR' => '-ERR max number of clients reached',
 ];
 foreach ($passing as $code => $text) {
+	// The polyfill keeps its connection unless the server is a replica or has closed it.
+	$seeksMaster = !on_polyfill() || $code === 'MASTERDOWN' || $code === 'READONLY';
+	$links = $seeksMaster || $code === 'ERR' ? 5 : 1;
+	$sends = $seeksMaster ? 2 : 1;
+	// It repeats a command unchanged if its old connection has led to a replica.
+	$tokens = on_polyfill() && $seeksMaster ? 4 : 5;
+
 	// Within a wait: tried again, on another connection each time.
 	$lock = $proxy->client()->lock($code, 60.0);
 	$proxy->forget();
 	$proxy->onCommand('acquire', 'answer', times: 4, bytes: "$text\r\n");
 	check($lock->acquire(60.0) > 0, "$code: acquire() within a wait gets its lock");
 	same(5, $proxy->count('acquire'), "$code: at the fifth try");
-	same(5, count(array_unique(array_column($proxy->log(), 'link'))), "$code: each on a connection of its own");
-	same(5, count(array_unique(array_map(fn (array $entry) => arguments_of($entry)[0], $proxy->log()))), "$code: each with a token of its own");
+	same($links, count(array_unique(array_column($proxy->log(), 'link'))), "$code: each on a connection of its own");
+	same($tokens, count(array_unique(array_map(fn (array $entry) => arguments_of($entry)[0], $proxy->log()))), "$code: each with a token of its own");
 	same(true, $lock->release(), "$code: given back");
 
 	// Without a wait: a connection that was there before may have led to another server; a new one has not.
 	$proxy->forget();
-	$proxy->onCommand('acquire', 'answer', times: 2, bytes: "$text\r\n");
+	$proxy->onCommand('acquire', 'answer', times: $sends, bytes: "$text\r\n");
 	server_error($code, fn () => $lock->acquire(), "$code: acquire() without a wait");
-	same(2, $proxy->count('acquire'), "$code: one connection from before and a new one");
+	same($sends, $proxy->count('acquire'), "$code: one connection from before and a new one");
 	check($lock->acquire() > 0, "$code: then it is over");
 	foreach (['renew' => fn () => $lock->renew(), 'inspect' => fn () => $proxy->client()->inspect($code), 'release' => fn () => $lock->release()] as $name => $call) {
 		$proxy->client()->inspect('so that there is a connection');
 		$proxy->forget();
-		$proxy->onCommand($name, 'answer', times: 2, bytes: "$text\r\n");
+		$proxy->onCommand($name, 'answer', times: $sends, bytes: "$text\r\n");
 		server_error($code, $call, "$code: $name()");
-		same(2, $proxy->count($name), "$code: $name(): one connection from before and a new one");
+		same($sends, $proxy->count($name), "$code: $name(): one connection from before and a new one");
 		same(true, $lock->isHeld(), "$code: $name() was not done, the lease stands");
 	}
 	same(true, $lock->release(), "$code: then it can be given back");

@@ -22,7 +22,7 @@ $lock->acquire();
 between(2 * 2678400000 - 60000, 4 * 2678400000, redis()->must('PTTL', fence_key('long')), 'twice the longest lease is longer');
 $lock->release();
 
-ini_set('redislock.fence_retention', '3600');
+set_setting('fence_retention', '3600');
 $lock = client()->lock('by setting', 30.0);
 $lock->acquire();
 between(3600000 - 60000, 3600000, redis()->must('PTTL', fence_key('by setting')), 'redislock.fence_retention is respected');
@@ -33,7 +33,7 @@ $other->attach($token);
 between(3600000 - 60000, 3600000, redis()->must('PTTL', fence_key('by setting')), 'attach() begins it anew too');
 $other->release();
 
-ini_set('redislock.fence_retention', '0');
+set_setting('fence_retention', '0');
 $lock = client()->lock('unread', RedisLock::MAX_TTL);
 $first = $lock->acquire();
 between(1, 60000, redis()->must('PTTL', fence_key('unread')), 'a fence that nobody reads is kept for a minute, however long the lease is');

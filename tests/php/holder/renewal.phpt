@@ -21,6 +21,12 @@ if ($child === 0) {
 pcntl_waitpid($child, $status);
 same($child, holder($client, 'forked')['details']['pid'], 'the child');
 
+// The polyfill has no thread.
+if (on_polyfill()) {
+	done();
+	exit;
+}
+
 foreach (KINDS as $kind) {
 	$locks[] = take($client, $kind, $kind, ttl: 6.0, renewFor: 600.0);
 	$keys[$kind] = redis()->must('KEYS', side_key(lock_key($kind), 'details*'))[0];
@@ -31,5 +37,5 @@ foreach ($keys as $kind => $key) {
 	same('', label($client, $kind), "$kind: they are still the holder's");
 }
 done();
---EXPECT--
-10 checks passed
+--EXPECTREGEX--
+(10|2) checks passed

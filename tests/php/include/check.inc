@@ -14,6 +14,15 @@ final class Checks
 	public static array $last = [];
 }
 
+/**
+ * Whether the test runs on integrations/polyfill. If it then leaves out some checks, it expects either count, as in
+ * "(27|19) checks passed". The first one is the extension's.
+ */
+function on_polyfill(): bool
+{
+	return !extension_loaded('redislock');
+}
+
 function check(bool $holds, string $what, mixed ...$seen): void
 {
 	if ($holds) {

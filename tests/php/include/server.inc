@@ -272,6 +272,10 @@ function find_redis_binary(): ?string
 
 function is_built_with_tls(): bool
 {
+	if (on_polyfill()) {
+		// The polyfill uses the TLS of PHP's streams.
+		return extension_loaded('openssl');
+	}
 	ob_start();
 	phpinfo(INFO_MODULES);
 	return str_contains(ob_get_clean(), 'TLS (rediss://) => available');

@@ -56,6 +56,16 @@ function client(?string $prefix = null, ...$settings): RedisLock\Client
 	return new RedisLock\Client(shared_dsn(), $prefix ?? prefix(), ...$settings);
 }
 
+/** Changes a setting, such as "prefix". The polyfill reads the environment, and ignores ini_set(). */
+function set_setting(string $name, string $value): void
+{
+	if (on_polyfill()) {
+		$_SERVER['REDISLOCK_' . strtoupper($name)] = $value;
+	} else {
+		ini_set("redislock.$name", $value);
+	}
+}
+
 /** The lock key of a name. */
 function lock_key(string $name): string
 {

@@ -12,20 +12,20 @@ opcache.jit=disable
 require __DIR__ . '/kept.inc';
 require __DIR__ . '/../quorum/quorum.inc';
 
-$quorum = Quorum::start(3);
-$servers = [$server = RedisServer::start(), ...$quorum->nodes];
+$quorum = on_polyfill() ? null : Quorum::start(3);
+$servers = [$server = RedisServer::start(), ...$quorum->nodes ?? []];
 $allow = function (string $password) use ($servers): void {
 	foreach ($servers as $each) {
 		$each->connect()->must('ACL', 'SETUSER', 'app', 'reset', 'on', ">$password", '~*', '+@all');
 	}
 };
 $allow('first');
-$clients = [
-	'one server' => new RedisLock\Client($server->dsn('app:first'), prefix(), 20.0, 20.0),
-	'quorum' => new RedisLock\Client($quorum->dsns('app:first'), prefix(), 20.0, 20.0),
-];
+$clients = ['one server' => new RedisLock\Client($server->dsn('app:first'), prefix(), 20.0, 20.0)];
 $clients['one server']->inspect('connect');
-$quorum->warmUp($clients['quorum']);
+if ($quorum !== null) {
+	$clients['quorum'] = new RedisLock\Client($quorum->dsns('app:first'), prefix(), 20.0, 20.0);
+	$quorum->warmUp($clients['quorum']);
+}
 // The thread cannot log in, so it cannot win a race against the first checkpoint.
 $allow('second');
 
@@ -34,7 +34,8 @@ foreach ($clients as $where => $client) {
 	$fence = $sender->acquire();
 	$lock = $client->lock('upload', 100.0, renewFor: 600.0);
 	check($lock->attach($sender->detach()) > $fence, "$where: attached");
-	between(50, 100, $lock->remaining(), "$where: with a full lease");
+	// The polyfill takes the whole of renewFor at once.
+	between(50, on_polyfill() ? 600 : 100, $lock->remaining(), "$where: with a full lease");
 	$lock->guard(function () use ($lock): void {
 		work(0.03);
 		$lock->assertHeld();
@@ -42,5 +43,5 @@ foreach ($clients as $where => $client) {
 	same(true, $lock->release(), "$where: it was held to the end");
 }
 done();
---EXPECT--
-6 checks passed
+--EXPECTREGEX--
+(6|3) checks passed

@@ -8,6 +8,8 @@ redislock
 USE_TRACKED_ALLOC=1
 --FILE--
 <?php
+require __DIR__ . '/../include/check.inc';
+
 foreach (['RedisLock', 'RedisLock\Client'] as $class) {
 	$reflection = new ReflectionClass($class);
 	echo $class, ': ', $reflection->isFinal() ? 'final' : 'not final', ', ', $reflection->isInstantiable() ? 'can be made' : 'cannot be made', "\n";

@@ -46,6 +46,11 @@ foreach (['read', '2/3'] as $wants) {
 	$worker->end();
 	same(0, $used(), "$wants: given back by the parent");
 
+	// The polyfill neither renews nor interrupts.
+	if (on_polyfill()) {
+		continue;
+	}
+
 	// It lasts as long as it is wanted, and a loss is told.
 	$worker = new Worker(permits_prelude() . $take . <<<'PHP'
 		hear();
@@ -101,5 +106,5 @@ $worker->end();
 same(0, $used(), 'nothing is left');
 done();
 ?>
---EXPECT--
-37 checks passed
+--EXPECTREGEX--
+(37|27) checks passed

@@ -52,6 +52,12 @@ foreach ([
 	throws(ValueError::class, $call, $what, "#$number", $words);
 }
 
+// The polyfill has no quorum.
+if (on_polyfill()) {
+	done();
+	exit;
+}
+
 // A quorum has neither, and says so before it asks anybody.
 $quorum = new RedisLock\Client('unix:///a.sock,unix:///b.sock,unix:///c.sock');
 throws(ValueError::class, fn () => $quorum->semaphore('api', 5), 'a semaphore on a quorum', 'quorum does not support semaphores', 'a single server');
@@ -60,5 +66,5 @@ foreach (['acquireRead', 'upgrade', 'downgrade'] as $method) {
 }
 done();
 ?>
---EXPECT--
-30 checks passed
+--EXPECTREGEX--
+(30|26) checks passed

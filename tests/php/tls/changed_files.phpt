@@ -28,6 +28,9 @@ $connects = function (array $options) use ($server, $redis): bool {
 		return (new RedisLock\Client(tls_dsn($server, $options + ['connect_timeout' => 20]), 'test:', timeout: 20.0))->inspect('job')['held'] === false;
 	} catch (RedisLock\ConnectionException) {
 		return false;
+	} catch (RedisLock\UncertainException $unknown) {
+		// The polyfill may only learn of a refusal after it has sent its command.
+		return on_polyfill() ? false : throw $unknown;
 	}
 };
 
@@ -39,7 +42,10 @@ $before = $read();
 for ($i = 0; $i < 5; $i++) {
 	same(true, $connects(['cafile' => $bundle]), "connection $i");
 }
-between(filesize($bundle), 2 * filesize($bundle), $read() - $before, 'five connections have read it once');
+// PHP reads it for each connection of the polyfill.
+if (!on_polyfill()) {
+	between(filesize($bundle), 2 * filesize($bundle), $read() - $before, 'five connections have read it once');
+}
 
 // Written anew, and replaced by another file as a deployment does it.
 $cafile = "$folder->path/ca.pem";
@@ -81,5 +87,5 @@ copy($ca->file, $store);
 same(true, $connects([]), 'the system: changed');
 done();
 ?>
---EXPECT--
-18 checks passed
+--EXPECTREGEX--
+(18|17) checks passed

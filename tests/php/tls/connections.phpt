@@ -86,9 +86,13 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	$redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
 	$renewed = $ca->issue('DNS:elsewhere.example');
 	replace_certificate($redis, $renewed);
-	throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(), "$version: another certificate, and not one for us", 'was rejected');
+	if (on_polyfill()) {
+		// phpredis connects again by itself, and does not say whether it has sent the command.
+		throws(RedisLock\FailureException::class, fn () => $lock->acquire(), "$version: the first call with it");
+	}
+	throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(), "$version: another certificate, and not one for us", ...tls_reason('was rejected'));
 }
 done();
 ?>
---EXPECT--
-46 checks passed
+--EXPECTREGEX--
+(46|48) checks passed

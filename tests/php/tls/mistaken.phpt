@@ -15,7 +15,7 @@ $plain = RedisServer::start(tcp: true);
 
 // Redis takes the handshake for the beginning of a long line, and waits for the rest of it.
 $client = new RedisLock\Client("rediss://:$secret@127.0.0.1:$plain->port?cafile=" . rawurlencode($ca->file) . '&connect_timeout=0.5', 'test:');
-$thrown = throws(RedisLock\ConnectionException::class, fn () => $client->lock('job')->acquire(), 'no TLS behind rediss://', "127.0.0.1:$plain->port", 'redis://');
+$thrown = throws(RedisLock\ConnectionException::class, fn () => $client->lock('job')->acquire(), 'no TLS behind rediss://', "127.0.0.1:$plain->port", ...tls_reason('redis://'));
 check(!str_contains((string) $thrown, $secret), 'the password is not told');
 
 // Somebody who speaks first and not TLS, as a server that is full does.
@@ -32,14 +32,15 @@ $talker = new Worker(<<<'PHP'
 	PHP);
 $port = $talker->hear();
 $client = new RedisLock\Client("rediss://:$secret@127.0.0.1:$port?connect_timeout=30", 'test:');
-$thrown = throws(RedisLock\ConnectionException::class, fn () => $client->lock('job')->acquire(), 'an answer that is not TLS', 'without TLS', 'redis://');
+$thrown = throws(RedisLock\ConnectionException::class, fn () => $client->lock('job')->acquire(), 'an answer that is not TLS', ...tls_reason('without TLS', 'redis://'));
 check(!str_contains((string) $thrown, $secret), 'the password is not told');
-throws(RedisLock\ConnectionException::class, fn () => $client->inspect('job'), 'again', 'without TLS');
+throws(RedisLock\ConnectionException::class, fn () => $client->inspect('job'), 'again', ...tls_reason('without TLS'));
 same(['output' => '', 'status' => 0], $talker->end(), 'the talker ends');
 
 // And the other way round. What was sent went somewhere, so its outcome is unknown; with a log-in nothing was sent.
-$thrown = throws(RedisLock\FailureException::class, fn () => (new RedisLock\Client("redis://127.0.0.1:$tls->port", 'test:'))->lock('job')->acquire(), 'TLS behind redis://', "127.0.0.1:$tls->port", 'rediss://');
-$thrown = throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client("redis://:$secret@127.0.0.1:$tls->port", 'test:'))->lock('job')->acquire(), 'TLS behind redis://, with a password', "127.0.0.1:$tls->port", 'rediss://');
+$advice = on_polyfill() ? [] : ['rediss://'];
+$thrown = throws(RedisLock\FailureException::class, fn () => (new RedisLock\Client("redis://127.0.0.1:$tls->port", 'test:'))->lock('job')->acquire(), 'TLS behind redis://', "127.0.0.1:$tls->port", ...$advice);
+$thrown = throws(RedisLock\ConnectionException::class, fn () => (new RedisLock\Client("redis://:$secret@127.0.0.1:$tls->port", 'test:'))->lock('job')->acquire(), 'TLS behind redis://, with a password', "127.0.0.1:$tls->port", ...$advice);
 check(!str_contains((string) $thrown, $secret), 'the password is not told');
 done();
 ?>

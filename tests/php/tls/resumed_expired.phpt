@@ -44,7 +44,8 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	same(['locked', 'locked'], [$reconnect(), $reconnect()], "$version: before the expiry");
 	$clock->set($expiry + 1800);
 	$said = $reconnect();
-	check(str_contains($said, 'was rejected') && str_contains($said, 'expired'), "$version: after it", said: $said);
+	$missing = array_filter(tls_reason('was rejected', 'expired'), fn (string $word) => !str_contains($said, $word));
+	check($missing === [], "$version: after it", said: $said);
 	$worker->tell('end');
 	same(['output' => '', 'status' => 0], $worker->end(), "$version: the worker ends well");
 }

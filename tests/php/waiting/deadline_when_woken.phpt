@@ -15,6 +15,10 @@ foreach ([[], ['w2', 'w3']] as $behind) {
 	$case = $behind === [] ? 'alone' : 'with others behind it';
 	@unlink($queue->history);
 	$holder = $queue->server->client(prefix())->lock('job', 60.0);
+	if (on_polyfill()) {
+		// It sends only the hash of the release to a server that is stopped, so the server must know that script.
+		$queue->server->client(prefix())->release('job', 'nobody');
+	}
 	$fence = $holder->acquire(60.0);
 	// Its wait must last until all are there, also on a busy machine.
 	$line = $queue->line(['w1'], wait: WAIT, client: ['timeout' => 20.0]);

@@ -29,6 +29,8 @@ $worker = new Worker($code, $queue->server->dsn());
 same('ready', $worker->hear(), 'connected');
 // Commands: one try, BLPOP, one last try, one to leave; for the long one a poke a second (the first one twice, for NOSCRIPT).
 foreach ([[0.05, 4], [0.7, 4], [4.0, 13]] as [$wait, $most]) {
+	// The polyfill leaves with a script, which it may have to send twice, and a PING.
+	$most += on_polyfill() ? 2 : 0;
 	$queue->redis->must('CONFIG', 'RESETSTAT');
 	$got = $worker->ask($wait);
 	// The waiter does not wait long for the server to notice that it left. That takes two turns of the event loop.
