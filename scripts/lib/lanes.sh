@@ -33,6 +33,22 @@ end_lane() {
 	echo "$1" >"$status_file"
 }
 
+# set_niceness NUMBER LANE...: also for what those lanes have started. Only root can lower the number.
+set_niceness() {
+	local name
+	for name in "${@:2}"; do
+		if [ -n "${lane_pid[$name]:-}" ] && ! has_ended "$name"; then renice_tree "$1" "${lane_pid[$name]}"; fi
+	done
+}
+
+# Change the parent first, so that a child which it starts meanwhile inherits the new number.
+renice_tree() {
+	local pid children
+	renice -n "$1" -p "$2" >/dev/null 2>&1 || return 0
+	children=$(cat "/proc/$2"/task/*/children 2>/dev/null) || true
+	for pid in $children; do renice_tree "$1" "$pid"; done
+}
+
 has_ended() { [ -s "$work/lane-$1.status" ]; }
 
 # Waits for the lanes, and takes their results.

@@ -92,7 +92,7 @@ is_chosen() {
 }
 
 # run_phpt VARIANT SO PHP LABEL [PART]: the suite, or a part as for is_chosen. Only the part "timed" checks upper bounds on
-# durations, so nothing may run beside it. The suite runs in a copy, because run-tests.php writes beside the tests.
+# durations, so nothing may compete with it. The suite runs in a copy, because run-tests.php writes beside the tests.
 run_phpt() {
 	local variant=$1 so=$2 php=$3 label=$4 part=${5:-all} copy=$build_root/phpt-$1 options tests status=0 file busy=1
 	[ "$part" != timed ] || copy+=-timed busy=''
