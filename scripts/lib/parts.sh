@@ -22,7 +22,7 @@ define_part sweep      'sweep'
 define_part fuzz       'fuzz'
 define_part valgrind   'valgrind matrix:valgrind'
 for version in 11 12; do
-	define_part "laravel-$version" integrations "^integrations/laravel, Laravel $version$"
+	define_part "laravel-$version" integrations "^integrations/laravel, Laravel $version(,|$)"
 done
 define_part symfony  integrations '^integrations/symfony, Symfony '
 define_part packages 'integrations scenarios' \
