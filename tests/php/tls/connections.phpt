@@ -70,12 +70,14 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	}
 
 	// A holder that does not give it back: the waiter looks by itself. And it survives the loss of its connections.
-	$lock = $client->lock('job', 3.0, autoRelease: false);
+	$lock = $client->lock('job', 600.0, autoRelease: false);
 	$lock->acquire();
 	$waiter = new Worker(WAITER, $dsn);
 	$waiter->hear();
 	$waiter->tell('go');
 	wait_until(fn () => str_contains($redis->must('CLIENT', 'LIST'), 'cmd=blpop'), 'it waits');
+	// Shorten the lease only now, because the worker may take long to start.
+	$redis->must('PEXPIRE', 'test:job', 2000);
 	$redis->must('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
 	check($waiter->hear() > $lock->fence(), "$version: the lease ended, and the waiter has it");
 	same(true, $waiter->ask('release'), "$version: and gives it back");
