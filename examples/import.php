@@ -45,7 +45,8 @@ function parts_of(string $path): Generator
 }
 
 /**
- * The file must not change until its import is finished, or the import starts again at the first row.
+ * The file must not change until its import is finished. Otherwise, the import starts again at the first row, and saves
+ * the committed rows a second time.
  *
  * @param string $name the lock's name, such as a supplier's. Only one import of each name runs at a time
  * @param string $delivery the ID of this file's arrival, such as its upload's key. A retry must pass the same ID, and
