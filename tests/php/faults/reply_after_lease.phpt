@@ -21,7 +21,7 @@ same([false, null, 0.0], [$lock->isHeld(), $lock->token(), $lock->remaining()], 
 $proxy->waitAnswered('release', 1);
 same(0, $redis->must('EXISTS', lock_key('job')), 'free');
 
-// The polyfill waits for the answer to that release.
+// The polyfill waits for the answer to that release, so it sends no second one, and we cannot hold one back.
 if (!on_polyfill()) {
 	// The object remembers the grant, in case that release does not arrive, and gives it back once more at its end.
 	unset($lock);

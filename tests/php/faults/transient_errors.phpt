@@ -32,22 +32,22 @@ foreach ($passing as $code => $text) {
 	$proxy->onCommand('acquire', 'answer', times: 4, bytes: "$text\r\n");
 	check($lock->acquire(60.0) > 0, "$code: acquire() within a wait gets its lock");
 	same(5, $proxy->count('acquire'), "$code: at the fifth try");
-	same($links, count(array_unique(array_column($proxy->log(), 'link'))), "$code: each on a connection of its own");
-	same($tokens, count(array_unique(array_map(fn (array $entry) => arguments_of($entry)[0], $proxy->log()))), "$code: each with a token of its own");
+	same($links, count(array_unique(array_column($proxy->log(), 'link'))), "$code: connections");
+	same($tokens, count(array_unique(array_map(fn (array $entry) => arguments_of($entry)[0], $proxy->log()))), "$code: owner tokens");
 	same(true, $lock->release(), "$code: given back");
 
 	// Without a wait: a connection that was there before may have led to another server; a new one has not.
 	$proxy->forget();
 	$proxy->onCommand('acquire', 'answer', times: $sends, bytes: "$text\r\n");
 	server_error($code, fn () => $lock->acquire(), "$code: acquire() without a wait");
-	same($sends, $proxy->count('acquire'), "$code: one connection from before and a new one");
+	same($sends, $proxy->count('acquire'), "$code: commands sent");
 	check($lock->acquire() > 0, "$code: then it is over");
 	foreach (['renew' => fn () => $lock->renew(), 'inspect' => fn () => $proxy->client()->inspect($code), 'release' => fn () => $lock->release()] as $name => $call) {
 		$proxy->client()->inspect('so that there is a connection');
 		$proxy->forget();
 		$proxy->onCommand($name, 'answer', times: $sends, bytes: "$text\r\n");
 		server_error($code, $call, "$code: $name()");
-		same($sends, $proxy->count($name), "$code: $name(): one connection from before and a new one");
+		same($sends, $proxy->count($name), "$code: $name(): commands sent");
 		same(true, $lock->isHeld(), "$code: $name() was not done, the lease stands");
 	}
 	same(true, $lock->release(), "$code: then it can be given back");
