@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests;
 
 use DateTimeImmutable;
-use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Client;
 use RedisLock\Symfony\LockFactory;
@@ -16,7 +15,6 @@ use Symfony\Component\Lock\Lock;
 use Symfony\Component\Scheduler\Generator\Checkpoint;
 
 /** The extension releases a lock with autoRelease when its object goes. That must end no other hold of the same Key. */
-#[Group('with-the-extension')]
 final class AutoReleaseTest extends TestCase
 {
 	private Client $client;

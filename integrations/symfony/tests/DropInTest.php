@@ -44,7 +44,6 @@ final class DropInTest extends TestCase
 		}
 	}
 
-	#[Group('with-the-extension')]
 	#[TestWith([true])]
 	#[TestWith([false])]
 	public function testANestedReaderEntersBeforeAWaitingWriter(bool $outerLeavesFirst): void
