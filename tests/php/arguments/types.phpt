@@ -55,4 +55,4 @@ new RedisLock\Client(servers: shared_dsn(), prefix: 'p', connectTimeout: 1.0, ti
 done();
 ?>
 --EXPECTREGEX--
-(30|28) checks passed
+(30|polyfill: 28) checks passed

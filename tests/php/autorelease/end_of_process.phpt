@@ -64,4 +64,4 @@ check(client()->lock('job')->acquire() > 0, 'the lease ended, and the lock can b
 done();
 ?>
 --EXPECTREGEX--
-(80|74) checks passed
+(80|polyfill: 74) checks passed

@@ -72,4 +72,4 @@ $proxies[2]->release();
 wait_until(fn () => $copies() === [0, 0, 0], 'every node of a quorum has released it');
 done();
 --EXPECTREGEX--
-(3|2) checks passed
+(3|polyfill: 2) checks passed

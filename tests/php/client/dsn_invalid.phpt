@@ -63,4 +63,4 @@ foreach (['seed=d', 'sentinel=m', 'replicas=1'] as $option) {
 done();
 ?>
 --EXPECTREGEX--
-(199|181) checks passed
+(199|polyfill: 181) checks passed

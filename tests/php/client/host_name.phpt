@@ -47,4 +47,4 @@ $taken = [];
 done();
 ?>
 --EXPECTREGEX--
-(9|6) checks passed
+(9|polyfill: 6) checks passed

@@ -48,4 +48,4 @@ check($lock->acquire() > 0 && $lock->release(), 'the next lock opens it again');
 done();
 ?>
 --EXPECTREGEX--
-(13|11) checks passed
+(13|polyfill: 11) checks passed

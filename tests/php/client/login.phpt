@@ -243,4 +243,4 @@ foreach (['exit(3)' => 3, 'str_repeat("x", 1 << 28)' => 255] as $end => $status)
 done();
 ?>
 --EXPECTREGEX--
-(77|69) checks passed
+(77|polyfill: 69) checks passed

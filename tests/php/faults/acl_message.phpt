@@ -117,4 +117,4 @@ foreach ([1, 0] as $without) {
 done();
 ?>
 --EXPECTREGEX--
-(100|58) checks passed
+(100|polyfill: 58) checks passed

@@ -92,4 +92,4 @@ same(null, $holder('many'), 'free');
 done();
 ?>
 --EXPECTREGEX--
-(51|43) checks passed
+(51|polyfill: 43) checks passed

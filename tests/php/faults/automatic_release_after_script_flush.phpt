@@ -43,4 +43,4 @@ foreach (['destructor' => 'unset($lock);', 'end of the process' => '', 'fatal er
 done();
 ?>
 --EXPECTREGEX--
-(15|9) checks passed
+(15|polyfill: 9) checks passed

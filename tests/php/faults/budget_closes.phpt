@@ -31,4 +31,4 @@ foreach (on_polyfill() ? [] : [1, 2, 3] as $keep) {
 done();
 ?>
 --EXPECTREGEX--
-(335|134) checks passed
+(335|polyfill: 134) checks passed

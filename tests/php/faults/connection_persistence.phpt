@@ -71,4 +71,4 @@ between(1, 600_000, $redis->must('PTTL', lock_key('by hand')), 'until its lease 
 done();
 ?>
 --EXPECTREGEX--
-(15|13) checks passed
+(15|polyfill: 13) checks passed

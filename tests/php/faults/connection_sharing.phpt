@@ -58,4 +58,4 @@ same(true, $lock->synchronized(fn () => $use($server->dsn())), 'nested');
 done();
 ?>
 --EXPECTREGEX--
-(12|10) checks passed
+(12|polyfill: 10) checks passed

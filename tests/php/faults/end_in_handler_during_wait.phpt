@@ -135,4 +135,4 @@ foreach ($ends as $how => [$end, $status]) {
 done();
 ?>
 --EXPECTREGEX--
-(54|42) checks passed
+(54|polyfill: 42) checks passed

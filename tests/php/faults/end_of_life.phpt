@@ -114,4 +114,4 @@ check($client->lock('unwound')->acquire() > 0, 'and the lock was given back on i
 done();
 ?>
 --EXPECTREGEX--
-(86|82) checks passed
+(86|polyfill: 82) checks passed

@@ -113,4 +113,4 @@ foreach ($ends as $how) {
 done();
 ?>
 --EXPECTREGEX--
-(50|17) checks passed
+(50|polyfill: 17) checks passed

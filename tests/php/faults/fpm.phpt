@@ -99,4 +99,4 @@ check((int) $get('killed', wait: 0.8) > $fence, 'and the next request gets it');
 done();
 ?>
 --EXPECTREGEX--
-(18|14) checks passed
+(18|polyfill: 14) checks passed

@@ -83,4 +83,4 @@ foreach (['TERM' => 0, 'KILL' => 1] as $signal => $left) {
 done();
 ?>
 --EXPECTREGEX--
-(22|16) checks passed
+(22|polyfill: 16) checks passed

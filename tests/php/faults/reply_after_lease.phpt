@@ -74,4 +74,4 @@ same($result, $lock->isHeld(), 'what renew() says is what isHeld() says after it
 done();
 ?>
 --EXPECTREGEX--
-(15|11) checks passed
+(15|polyfill: 11) checks passed

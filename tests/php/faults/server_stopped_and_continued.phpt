@@ -76,4 +76,4 @@ wait_until_free('waited for', $redis);
 done();
 ?>
 --EXPECTREGEX--
-(16|10) checks passed
+(16|polyfill: 10) checks passed

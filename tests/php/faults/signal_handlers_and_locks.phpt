@@ -100,4 +100,4 @@ wait_until(fn () => $redis->must('EXISTS', lock_key('first'), lock_key('second')
 done();
 ?>
 --EXPECTREGEX--
-(41|35) checks passed
+(41|polyfill: 35) checks passed

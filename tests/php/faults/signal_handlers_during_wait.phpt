@@ -129,4 +129,4 @@ foreach ($calls as $name => [$call, $held]) {
 done();
 ?>
 --EXPECTREGEX--
-(80|19) checks passed
+(80|polyfill: 19) checks passed

@@ -38,4 +38,4 @@ foreach ($keys as $kind => $key) {
 }
 done();
 --EXPECTREGEX--
-(10|2) checks passed
+(10|polyfill: 2) checks passed

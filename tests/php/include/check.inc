@@ -15,8 +15,8 @@ final class Checks
 }
 
 /**
- * Whether the test runs on integrations/polyfill. If it then leaves out some checks, it expects either count, as in
- * "(27|19) checks passed". The first one is the extension's.
+ * Whether the test runs on integrations/polyfill. If it then makes another number of checks, it expects both, as in
+ * "(27|polyfill: 19) checks passed". The runner for the polyfill only keeps the second number.
  */
 function on_polyfill(): bool
 {

@@ -1,7 +1,7 @@
 <?php
 /*
  * For a test with an upper bound on a duration, where no order or count shows the same. Its PHPT requires this file
- * itself: that is how scripts/test finds it, and runs it with no other kind of test beside it.
+ * itself: that is how scripts/test finds it, and runs it with only work of the lowest priority beside it.
  */
 declare(strict_types=1);
 

@@ -44,4 +44,4 @@ foreach ($clients as $where => $client) {
 }
 done();
 --EXPECTREGEX--
-(6|3) checks passed
+(6|polyfill: 3) checks passed

@@ -38,4 +38,4 @@ same(true, $lock->release(), 'and can be released');
 done();
 ?>
 --EXPECTREGEX--
-(27|19) checks passed
+(27|polyfill: 19) checks passed

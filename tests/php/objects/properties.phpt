@@ -35,4 +35,4 @@ same(30.0, $lock->ttl, 'and so is the lease');
 done();
 ?>
 --EXPECTREGEX--
-(16|13) checks passed
+(16|polyfill: 13) checks passed

@@ -107,4 +107,4 @@ same(0, $used(), 'nothing is left');
 done();
 ?>
 --EXPECTREGEX--
-(37|27) checks passed
+(37|polyfill: 27) checks passed

@@ -60,4 +60,4 @@ foreach (['zadd', 'zcard', 'zrange', 'zrem', 'zremrangebyscore', 'zscore', 'incr
 done();
 ?>
 --EXPECTREGEX--
-(44|26) checks passed
+(44|polyfill: 26) checks passed

@@ -67,4 +67,4 @@ foreach (['acquireRead', 'upgrade', 'downgrade'] as $method) {
 done();
 ?>
 --EXPECTREGEX--
-(30|26) checks passed
+(30|polyfill: 26) checks passed

@@ -159,4 +159,4 @@ look_at_thrown('a type error', fn () => new RedisLock\Client("redis://:$encoded@
 done();
 ?>
 --EXPECTREGEX--
-(427|421) checks passed
+(427|polyfill: 421) checks passed

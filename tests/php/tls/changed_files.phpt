@@ -88,4 +88,4 @@ same(true, $connects([]), 'the system: changed');
 done();
 ?>
 --EXPECTREGEX--
-(18|17) checks passed
+(18|polyfill: 17) checks passed

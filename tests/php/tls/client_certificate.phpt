@@ -99,4 +99,4 @@ check(!function_exists('openssl_error_string') || openssl_error_string() === fal
 done();
 ?>
 --EXPECTREGEX--
-(66|53) checks passed
+(66|polyfill: 53) checks passed

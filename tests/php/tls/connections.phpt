@@ -97,4 +97,4 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 done();
 ?>
 --EXPECTREGEX--
-(46|48) checks passed
+(46|polyfill: 48) checks passed

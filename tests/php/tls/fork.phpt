@@ -85,4 +85,4 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 done();
 ?>
 --EXPECTREGEX--
-(72|54) checks passed
+(72|polyfill: 54) checks passed

@@ -86,4 +86,4 @@ check(!function_exists('openssl_error_string') || openssl_error_string() === fal
 done();
 ?>
 --EXPECTREGEX--
-(207|205) checks passed
+(207|polyfill: 205) checks passed

@@ -35,4 +35,4 @@ $queue->checkServed($line);
 done();
 ?>
 --EXPECTREGEX--
-(5|4) checks passed
+(5|polyfill: 4) checks passed
