@@ -40,7 +40,7 @@ use_polyfill() {
 	cp -R "$root/integrations/polyfill" "$copy"
 	COMPOSER_ALLOW_SUPERUSER=1 composer dump-autoload --quiet --working-dir="$copy/polyfill"
 	echo 'require_once __DIR__ . "/../../../polyfill/vendor/autoload.php";' >>"$copy/tests/php/include/check.inc"
-	find "$copy/tests" -name '*.phpt' -exec sed -i 's/^redislock$/standard/' {} +
+	find "$copy/tests" -name '*.phpt' -exec sed -i -E 's/^redislock$/standard/; s/^\([0-9]+\|polyfill: /(/' {} +
 	while read -r pattern _; do
 		left_out=$(find "$copy/tests/php" -path "$copy/tests/php/$pattern" -name '*.phpt' -print -delete)
 		[ -n "$left_out" ] || fail "phpt (polyfill): phpt-cannot" "there is no $pattern"
@@ -60,7 +60,7 @@ asan_is_not_enough() {
 endurance_tests='/endurance/|/(random_rounds|foreign_replies|hung_node_no_growth|order_64_processes)\.'
 
 # is_chosen VARIANT PART FILE: whether this PHPT runs. PART is timed, untimed, beside-asan (untimed, and only what
-# the run under the sanitizers does not show), endurance or all.
+# the run under the sanitizers does not show), slow, endurance or all.
 is_chosen() {
 	local variant=$1 part=$2 file=$3 name=${3##*/tests/php/}
 	[[ $name != deployments/* || -n ${TEST_DEPLOYMENTS:-} ]] || return 1
@@ -75,6 +75,7 @@ is_chosen() {
 	case $part in
 		timed) is_timed "$file" || return 1 ;;
 		untimed) ! is_timed "$file" || return 1 ;;
+		slow) grep -qF skipif_slow.inc "$file" || return 1 ;;
 		beside-asan) ! is_timed "$file" && asan_is_not_enough "$file" || return 1 ;;
 	esac
 	case $variant:$name in
@@ -96,6 +97,7 @@ is_chosen() {
 run_phpt() {
 	local variant=$1 so=$2 php=$3 label=$4 part=${5:-all} copy=$build_root/phpt-$1 options tests status=0 file busy=1
 	[ "$part" != timed ] || copy+=-timed busy=''
+	[ "$part" != slow ] || copy+=-slow
 	# The group harness runs a few tests again, and must leave the times and the failures of all.
 	[ -z "${filter:-}" ] || copy+=-filtered
 	rm -rf "$copy"
