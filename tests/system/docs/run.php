@@ -143,7 +143,8 @@ foreach ($files as $file) {
 			file_put_contents($first, "<?php\n$constant\nchdir(" . var_export($folder, true) . ");\n$with");
 			$command = [PHP_BINARY, ...$options, '-d', "redislock.servers=unix://$socket", '-d', 'display_errors=1', '-d', 'error_reporting=-1', '-d', "auto_prepend_file=$first", $script];
 		} else {
-			$command = ['env', "PATH=$folder:$path", "REDISLOCK_SERVERS=unix://$socket", 'bash', '-euo', 'pipefail', '-c', $block->code];
+			// Leave the checkout, because doctor reads every PHP file below a folder that has a composer.json.
+			$command = ['env', '-C', $folder, "PATH=$folder:$path", "REDISLOCK_SERVERS=unix://$socket", 'bash', '-euo', 'pipefail', '-c', $block->code];
 		}
 		$ran = run($command);
 		$problem = problem($block, $ran);
