@@ -18,7 +18,13 @@ $hears = fn (RedisServer $master, RedisServer $replica) => wait_until(
 );
 $none = $master->tcpDsn(path: '?replicas=1&timeout=1');
 
-server_error('NOREPLICAS', fn () => (new RedisLock\Client($none, prefix()))->lock('job')->acquire(), 'there is no replica');
+// Try again after a timeout. WAIT ends just before it, and the server of a busy machine can miss that moment.
+$acquire = fn (string $name) => despite_timeouts(function () use ($name, $none, $master): ?int {
+	wait_until_free($name, $master->connect(), 10.0);
+	return (new RedisLock\Client($none, prefix()))->lock($name)->acquire();
+});
+
+server_error('NOREPLICAS', fn () => $acquire('job'), 'there is no replica');
 wait_until_free('job', $master->connect(), 10.0);
 $replica = $replicaOf($master->port);
 $hears($master, $replica);
@@ -27,8 +33,8 @@ check($lock->acquire(20.0) > 0, 'acquired');
 same($lock->token(), $replica->connect()->must('GET', lock_key('job')), 'the replica has it');
 $token = $lock->detach();
 $replica->signal('STOP');
-server_error('NOREPLICAS', fn () => $lock->attach($token), 'attach: the replica hangs');
-server_error('NOREPLICAS', fn () => (new RedisLock\Client($none, prefix()))->lock('other')->acquire(), 'acquire: the replica hangs');
+server_error('NOREPLICAS', fn () => despite_timeouts(fn () => $lock->attach($token)), 'attach: the replica hangs');
+server_error('NOREPLICAS', fn () => $acquire('other'), 'acquire: the replica hangs');
 wait_until_free('other', $master->connect(), 10.0);
 
 // A master that says nothing at all, not even how many replicas have it, hangs. On a cluster another one may have taken over.
