@@ -48,7 +48,7 @@ runs_call_every_package() (
 	{ run_integrations; run_scenarios; } >"$work/package-commands"
 	for script in "$root"/integrations/*/test; do
 		package=${script#"$root"/}
-		for part in '' $(sed -nE '2,/^set /s/^#   (--[a-z0-9]+) .*/\1/p' "$script"); do
+		for part in '' $(sed -nE '2,/^set /s/^#   (--[a-z0-9-]+) .*/\1/p' "$script"); do
 			# These add a package of a third party, and run before a release.
 			[[ $part != @(--with|--gedmo) ]] || continue
 			grep -qE -- "/$package (.* )?${part:+$part }" "$work/package-commands" || echo "nothing runs $package $part"
