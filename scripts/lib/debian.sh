@@ -48,6 +48,9 @@ cached() {
 	return $status
 }
 
+# from_conda PACKAGE FOLDER: installs it from conda-forge into FOLDER/env. PACKAGE may be NAME=VERSION.
+from_conda() { micromamba create --yes --override-channels --channel conda-forge --prefix "$2/env" "$1"; }
+
 # Deletes a folder, and never what is mounted below it.
 remove_tree() {
 	[ -e "$1" ] || return 0
