@@ -10,6 +10,12 @@ require __DIR__ . '/../include/process.inc';
 require __DIR__ . '/waiting.inc';
 
 $queue = new Queue();
+$names = ['w1', 'w2', 'w3', 'w4', 'w5'];
+$line = [];
+// On a busy machine, starting a process can take longer than the lease, so start them all before it begins.
+foreach ($names as $name) {
+	$line[$name] = $queue->waiter($name, before: 'tell("begins"); hear();');
+}
 $holder = new Worker(<<<'PHP'
 	$lock = (new RedisLock\Client($argument, prefix()))->lock('job', 2.5);
 	tell($lock->acquire());
@@ -18,10 +24,9 @@ $holder = new Worker(<<<'PHP'
 	}
 	PHP, $queue->server->dsn());
 $fence = $holder->hear();
-$names = ['w1', 'w2', 'w3', 'w4', 'w5'];
-$line = [];
-foreach ($names as $name) {
-	$line += $queue->line([$name]);
+foreach ($names as $ahead => $name) {
+	$line[$name]->ask('acquire');
+	$queue->waitForBlocked($ahead + 1);
 	$holder->ask('renew') === true || throw new RuntimeException('this machine is too slow: the lease ended before all waited');
 }
 $holder->signal('KILL');
