@@ -11,7 +11,7 @@ install_frameworks() (
 	flock 6
 	! cmp -s "$here/composer.json" "$1/installed" || exit 0
 	cp "$here/composer.json" "$1"
-	COMPOSER_ALLOW_SUPERUSER=1 composer update --working-dir="$1" --no-interaction --no-progress >"$1/log" 2>&1 ||
+	run_composer update --working-dir="$1" --no-progress >"$1/log" 2>&1 ||
 		{ tail -n 30 "$1/log" >&2; die "composer failed"; }
 	cp "$here/composer.json" "$1/installed"
 ) 6>"$1/lock"
