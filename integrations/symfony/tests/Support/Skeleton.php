@@ -110,6 +110,8 @@ final class Skeleton
 	/** What the commands print. */
 	public function run(string $commands): string
 	{
+		// The option -e ignores a command that fails before "&&", and a later one would get the blame.
+		$commands = str_replace(' && ', "\n", $commands);
 		$process = proc_open(
 			['env', ...$this->environment(), 'sh', '-e', '-c', "$commands\npwd >&3"],
 			[['file', '/dev/null', 'r'], ['pipe', 'w'], ['file', "$this->folder/errors", 'w'], ['file', "$this->folder/place", 'w']],
