@@ -123,7 +123,16 @@ final class Skeleton
 			throw new RuntimeException("This failed:\n$commands\n$output\n" . file_get_contents("$this->folder/errors"));
 		}
 		$this->place = trim((string) file_get_contents("$this->folder/place"));
+		self::waitForTheNextSecond();
 		return $output;
+	}
+
+	/** Symfony compares the times of files in whole seconds, so it misses a change in the second of a cached file. */
+	private static function waitForTheNextSecond(): void
+	{
+		// The clock that stamps files lags by up to a tick of the kernel.
+		$next = floor(microtime(true)) + 1.02;
+		Eventually::true('the next second has begun', static fn () => microtime(true) >= $next);
 	}
 
 	public function stopWorkers(): void
