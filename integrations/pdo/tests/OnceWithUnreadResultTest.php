@@ -52,6 +52,18 @@ final class OnceWithUnreadResultTest extends TestCase
 		$this->assertSame([true, false, 1], [$this->retry(), $this->retry(), $this->committed()]);
 	}
 
+	/** A worker claims before it calls once(), so it would never reach the call that ends that transaction. */
+	public function testOnMysqlTheNextClaimEndsThatTransaction(): void
+	{
+		$this->leaveOpen(DomainException::class);
+		$claim = fn () => (new FenceGuard($this->pdo))->claim('a', 5);
+		$this->assertFails(PDOException::class, '2014', $claim);
+		$this->unread->closeCursor();
+		$this->assertFails(CannotFenceException::class, 'closeCursor()', $claim);
+		$claim();
+		$this->assertSame([true, 1], [$this->retry(), $this->committed()]);
+	}
+
 	#[TestWith([PDO::ERRMODE_EXCEPTION], 'mysql, exceptions')]
 	#[TestWith([PDO::ERRMODE_WARNING], 'mysql, warnings')]
 	public function testACallerThatHasRolledItBackKeepsItsNextTransaction(int $mode): void
