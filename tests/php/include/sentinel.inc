@@ -24,13 +24,19 @@ final class Watched
 	 * @param array<string, string|list<string>> $options of the servers, as in redis.conf
 	 * @param array<string, string|list<string>> $sentinelOptions of the sentinels
 	 * @param int $downAfter milliseconds of silence after which they replace the master; see also waitReplaced()
+	 * @param bool $file the servers have their options in configuration files
 	 */
-	public function __construct(array $options = [], array $sentinelOptions = [], private int $downAfter = 3000)
-	{
+	public function __construct(
+		array $options = [],
+		array $sentinelOptions = [],
+		private int $downAfter = 3000,
+		bool $file = false,
+	) {
 		$options += ['repl-diskless-sync-delay' => '0'];
-		$master = RedisServer::start($options, tcp: true);
+		$start = fn (array $options) => RedisServer::start($options, tcp: true, file: $file);
+		$master = $start($options);
 		$options['replicaof'] = ['127.0.0.1', (string) $master->port];
-		$this->servers = [$master, RedisServer::start($options, tcp: true), RedisServer::start($options, tcp: true)];
+		$this->servers = [$master, $start($options), $start($options)];
 		$this->monitor($master, self::startSentinels($sentinelOptions));
 		$this->settle();
 	}

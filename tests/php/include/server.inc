@@ -54,7 +54,7 @@ final class RedisServer
 	/** @var list<string> */
 	private array $options;
 
-	private function __construct(array $options, bool $tcp, bool $sentinel)
+	private function __construct(array $options, bool $tcp, bool $sentinel, bool $file)
 	{
 		// A unix socket's path is limited to about 100 bytes, so not below a folder that somebody else named.
 		$this->dir = rtrim(sys_get_temp_dir(), '/') . '/redislock-' . getmypid() . '-' . bin2hex(random_bytes(4));
@@ -86,8 +86,15 @@ final class RedisServer
 			touch("$this->dir/sentinel.conf");
 			array_push($command, "$this->dir/sentinel.conf", '--sentinel');
 		}
+		if ($file) {
+			$command[] = "$this->dir/redis.conf";
+		}
 		foreach ($this->options as $name => $value) {
-			array_push($command, "--$name", ...(array) $value);
+			if ($file) {
+				$this->addToFile("$name \"" . implode('" "', (array) $value) . '"');
+			} else {
+				array_push($command, "--$name", ...(array) $value);
+			}
 		}
 		// A server under the test's sanitizers would be tested instead of us.
 		$environment = array_diff_key(getenv(), ['LD_PRELOAD' => 1]);
@@ -105,11 +112,17 @@ final class RedisServer
 	 * @param bool $tcp also listen on a free TCP port, $server->port
 	 * @param bool $loading do not wait until it has loaded its file
 	 * @param bool $sentinel a sentinel, which watches servers and holds no data
+	 * @param bool $file the options are in a configuration file, which CONFIG REWRITE can change
 	 */
-	public static function start(array $options = [], bool $tcp = false, bool $loading = false, bool $sentinel = false): self
-	{
+	public static function start(
+		array $options = [],
+		bool $tcp = false,
+		bool $loading = false,
+		bool $sentinel = false,
+		bool $file = false,
+	): self {
 		for ($try = 1;; $try++) {
-			$server = new self($options, $tcp, $sentinel);
+			$server = new self($options, $tcp, $sentinel, $file);
 			try {
 				$server->boot($loading);
 				return $server;
@@ -148,6 +161,18 @@ final class RedisServer
 	{
 		$this->tell('KILL');
 		@unlink($this->socket);
+	}
+
+	/** Ends the server as a service manager does: it saves its data, and waits for its replicas. */
+	public function shutDown(): void
+	{
+		$this->tell('TERM');
+	}
+
+	/** Adds a line to the configuration file, for the next start. */
+	public function addToFile(string $line): void
+	{
+		file_put_contents("$this->dir/redis.conf", "$line\n", FILE_APPEND);
 	}
 
 	public function restart(): void

@@ -1,0 +1,56 @@
+<?php
+
+/*
+ * Follows the manual's procedures for Redis beside a held lock and a queue, and then restarts the servers and fails over.
+ * The commands and their order come from the pages, so a harmful change to a page fails here.
+ *
+ *   php run.php DOCS [SCENE]
+ *
+ * DOCS is the manual's folder, which may also be that of an older version. TEST_PHP_EXTRA_ARGS has the options of PHP.
+ */
+
+declare(strict_types=1);
+
+define('ROOT', dirname(__DIR__, 4));
+
+require ROOT . '/tests/php/include/process.inc';
+require ROOT . '/tests/php/include/sentinel.inc';
+require __DIR__ . '/Application.php';
+require __DIR__ . '/Section.php';
+require __DIR__ . '/System.php';
+require __DIR__ . '/scenes.php';
+
+$docs = $argv[1];
+$scenes = [
+	['persistence', 'redis-setup.md', 'Persistence'],
+	['eviction', 'redis-setup.md', 'Eviction'],
+	['replicas', 'failover.md', 'Partitioned masters'],
+	['password', 'configuration.md', 'Rotating credentials'],
+	['move', 'redis-setup.md', 'Moving to another server'],
+	['acl_user', 'redis-setup.md', 'ACL permissions'],
+	['breaking_a_lock', 'troubleshooting.md', 'Breaking a lock'],
+];
+// A checklist that names a setting, instead of linking to its procedure, must be safe to follow by itself.
+foreach (glob("$docs/*-production.md") as $checklist) {
+	$section = new Section($docs, basename($checklist), '1. Prepare Redis');
+	foreach (['persistence' => 'appendonly', 'eviction' => 'maxmemory-policy'] as $scene => $setting) {
+		if (str_contains($section->text, $setting)) {
+			$scenes[] = [$scene, basename($checklist), '1. Prepare Redis'];
+		}
+	}
+}
+
+foreach ($scenes as [$scene, $page, $heading]) {
+	if ($scene !== ($argv[2] ?? $scene)) {
+		continue;
+	}
+	try {
+		$scene("$scene in $page", new Section($docs, $page, $heading));
+	} catch (Throwable $thrown) {
+		check(false, "$scene in $page: " . $thrown->getMessage());
+	}
+	// The servers of a scene end with its objects.
+	gc_collect_cycles();
+}
+done();
+exit(Checks::$failed === 0 && Checks::$passed > 0 ? 0 : 1);
