@@ -1,7 +1,7 @@
 <?php
 
 /*
- * Follows the manual's procedures for Redis beside a held lock and a queue, and then restarts the servers and fails over.
+ * Follows the manual's procedures for Redis beside a held lock and a queue, and then restarts and fails over.
  * The commands and their order come from the pages, so a harmful change to a page fails here.
  *
  *   php run.php DOCS [SCENE]
