@@ -172,6 +172,7 @@ final class OnceTest extends DatabaseTestCase
 		foreach ($uses as $use) {
 			$this->assertInstanceOf(CannotFenceException::class, $problem = $this->thrownBy($use));
 			$this->assertStringContainsString('"main". Add the Fenced::writes() middleware', $problem->getMessage());
+			$this->assertStringContainsString('fenceWrites() along with the default one', $problem->getMessage());
 		}
 		$this->assertSame(0, $this->database->committed());
 		$inside = fn () => $this->assertSame(1, DB::connection('second')->transactionLevel());

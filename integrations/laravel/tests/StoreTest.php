@@ -169,6 +169,7 @@ final class StoreTest extends ApplicationTestCase
 		] as $message => $store) {
 			$this->assertStringContainsString($message, $this->complaint($store));
 		}
+		$this->assertStringContainsString('#moving-the-locks to change CACHE_STORE', $this->complaint(null));
 		config(['cache.stores' => ['database' => config('cache.stores.database')]]);
 		$this->assertStringContainsString('In config/cache.php, set the driver of the "redis" store to "redislock"', $this->complaint(null));
 	}

@@ -64,10 +64,10 @@ final class TaskReports
 	public static function ofJob(Job $job): ?Report
 	{
 		$command = self::ofStoreOfJobs() === null ? '' : (string) ($job->payload()['data']['command'] ?? '');
-		return !str_contains($command, 'Middleware\WithoutOverlapping"') ? null : TaskLease::because(
+		return !str_contains($command, 'Middleware\WithoutOverlapping"') ? null : TaskLease::untilLocksMove(
 			'the driver of the cache store "' . config('cache.default') . '" is not "redislock", and the '
 				. 'WithoutOverlapping middleware always uses that store',
-			'Set CACHE_STORE to a store with that driver, or replace the middleware with Fenced',
+			'set CACHE_STORE to a store with that driver',
 		);
 	}
 
@@ -82,9 +82,9 @@ final class TaskReports
 
 	private static function ofMutex(string $user, object $mutex): ?Report
 	{
-		return Environment::isDevelopment() ? null : TaskLease::because(
+		return Environment::isDevelopment() ? null : TaskLease::untilLocksMove(
 			"$user uses the mutex " . get_debug_type($mutex),
-			"Remove the application's own binding of that mutex",
+			"remove the application's own binding of that mutex",
 		);
 	}
 }
