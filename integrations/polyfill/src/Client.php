@@ -19,7 +19,8 @@ final class Client implements LockProvider
 	/** @param bool|null $persistent has no effect: connections last until the end of the request */
 	public function __construct(#[\SensitiveParameter] string|array|null $servers = null, ?string $prefix = null, ?float $connectTimeout = null, ?float $timeout = null, ?float $retryFor = null, ?bool $persistent = null, #[\SensitiveParameter] ?callable $login = null, ?float $fenceRetention = null)
 	{
-		Place::add($this, compact('servers', 'prefix', 'connectTimeout', 'timeout', 'retryFor', 'fenceRetention'), $login === null ? null : $login(...));
+		$arguments = compact('servers', 'prefix', 'connectTimeout', 'timeout', 'retryFor', 'fenceRetention');
+		Call::undisturbed(fn () => Place::add($this, $arguments, $login === null ? null : $login(...)));
 	}
 
 	public function lock(string $name, float $ttl = 30.0, bool $autoRelease = true, float $renewFor = 0.0, string|false|null $label = null): \RedisLock
@@ -39,16 +40,20 @@ final class Client implements LockProvider
 
 	public function release(string $name, #[\SensitiveParameter] string $token): bool
 	{
-		$call = new Call(Place::of($this));
-		$released = $this->run($name, 'release', [Check::token($token), '', '', 0], $call) === 1;
-		return $released || $call->lost === 0 ? $released : throw Exceptions::releasedTwice($name);
+		return Call::undisturbed(function () use ($name, $token): bool {
+			$call = new Call(Place::of($this));
+			$released = $this->run($name, 'release', [Check::token($token), '', '', 0], $call) === 1;
+			return $released || $call->lost === 0 ? $released : throw Exceptions::releasedTwice($name);
+		});
 	}
 
 	public function renew(string $name, #[\SensitiveParameter] string $token, float $ttl): bool
 	{
 		$place = Place::of($this);
 		$keys = Keys::of($place->prefix, $name);
-		return $place->renew($keys, Check::token($token), Check::lease($ttl), 0, true, Place::ANY_FENCE) !== null;
+		return Call::undisturbed(
+			fn (): ?float => $place->renew($keys, Check::token($token), Check::lease($ttl), 0, true, Place::ANY_FENCE),
+		) !== null;
 	}
 
 	public function initializeQuorum(): void
@@ -59,10 +64,17 @@ final class Client implements LockProvider
 
 	public function forceRelease(string $name): bool
 	{
-		return $this->run($name, 'force_release', [], new Call(Place::of($this)), false)[0] === 1;
+		return Call::undisturbed(
+			fn (): bool => $this->run($name, 'force_release', [], new Call(Place::of($this)), false)[0] === 1,
+		);
 	}
 
 	public function inspect(string $name, bool $details = false): array
+	{
+		return Call::undisturbed(fn (): array => $this->inspectNow($name, $details));
+	}
+
+	private function inspectNow(string $name, bool $details): array
 	{
 		$place = Place::of($this);
 		$keys = Keys::of($place->prefix, $name);
