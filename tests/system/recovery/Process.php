@@ -15,8 +15,12 @@ final class Process
 	private $output;
 	private ?int $pid = null;
 
-	/** Any kind that is not named here is a plain script with the extension. */
-	public function __construct(string $kind, private readonly Deployment $deployment)
+	/**
+	 * Any kind that is not named here is a plain script with the extension.
+	 *
+	 * @param array|null $database a Server's address, and "hasQueue". Without it, the frameworks only use SQLite
+	 */
+	public function __construct(string $kind, private readonly Deployment $deployment, ?array $database = null)
 	{
 		$argument = ['dsn' => $deployment->dsn(Deployment::LOGIN), 'prefix' => Deployment::PREFIX];
 		$code = 'require "' . __DIR__ . '/job.php"; ';
@@ -33,9 +37,12 @@ final class Process
 			$code .= 'require "' . getenv('TEST_WORK') . '/polyfill/autoload.php"; ';
 		}
 		putenv('TEST_PHP_EXTRA_ARGS=' . implode(' ', array_map(escapeshellarg(...), $options)));
+		// Keep a busy machine from adding faults of Redis to those of the database.
+		$settings = $database === null ? [] : ['redislock.timeout' => '30'];
 		$this->worker = match ($kind) {
 			'fpm' => new Fpm("$code $client echo json_encode($run(\$client, json_decode(\$_GET['job'], true)));"),
-			'laravel', 'symfony' => new Worker("$code require '" . __DIR__ . "/$kind.php';", $argument),
+			'plain', 'laravel', 'symfony' =>
+				new Worker("$code require '" . __DIR__ . "/$kind.php';", $argument + compact('database'), $settings),
 			default => new Worker("$code $client while (true) { tell($run(\$client, hear())); }"),
 		};
 	}
@@ -43,7 +50,12 @@ final class Process
 	/** Each job gets a new lock, unless it is given a name. */
 	public function start(string $task, ?string $name = null, float $wait = 0.0): void
 	{
-		$job = ['task' => $task, 'name' => $name ?? $this->deployment->tag . bin2hex(random_bytes(8)), 'wait' => $wait];
+		$name ??= $this->deployment->tag . bin2hex(random_bytes(8));
+		$this->tell(['task' => $task, 'name' => $name, 'wait' => $wait]);
+	}
+
+	public function tell(array $job): void
+	{
 		if ($this->worker instanceof Fpm) {
 			$this->output = $this->worker->send(['job' => json_encode($job)]);
 		} else {
@@ -69,7 +81,14 @@ final class Process
 		} else {
 			$text = fgets($this->output);
 		}
-		$answer = json_decode((string) $text, true) ?? throw new RuntimeException("the worker has no answer: $text");
+		$answer = json_decode((string) $text, true);
+		if ($answer === null && $this->worker instanceof Worker) {
+			['status' => $status, 'output' => $rest] = $this->worker->end();
+			throw new Exited(preg_replace('/\s+/', ' ', "the worker has exited with $status: $text$rest"), $status);
+		}
+		if ($answer === null) {
+			throw new RuntimeException("the worker has no answer: $text");
+		}
 		$this->pid ??= $answer['pid'];
 		if ($answer['pid'] !== $this->pid) {
 			throw new RuntimeException('the worker has been restarted');

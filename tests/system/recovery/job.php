@@ -9,6 +9,8 @@ use Closure;
 use RedisLock\Client;
 use Throwable;
 
+require __DIR__ . '/database/booking.php';
+
 /** The whole job, for a worker without a framework. */
 function run_job(Client $client, array $job): array
 {
@@ -20,6 +22,11 @@ function run_job(Client $client, array $job): array
 function answer(mixed $result): array
 {
 	return ['pid' => getmypid(), 'result' => $result];
+}
+
+function has_lock(array $job): bool
+{
+	return $job['task'] !== 'without a lock';
 }
 
 function perform(Client $client, array $job): array
@@ -79,5 +86,6 @@ function attempt(Closure $call): mixed
 
 function describe(Throwable $thrown): string
 {
-	return $thrown::class . ': ' . $thrown->getMessage();
+	$cause = $thrown->getPrevious() === null ? '' : ', after ' . describe($thrown->getPrevious());
+	return $thrown::class . ': ' . $thrown->getMessage() . $cause;
 }

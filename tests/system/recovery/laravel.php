@@ -10,6 +10,7 @@ use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Application;
 use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Queue\Events\JobExceptionOccurred;
+use Illuminate\Queue\Events\WorkerStopping;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use RedisLock\Client;
@@ -32,11 +33,16 @@ final class Job implements ShouldQueue
 
 	public function middleware(): array
 	{
-		return [Fenced::writes($this->order['name'])->waitFor($this->order['wait'])];
+		return has_lock($this->order) ? [Fenced::writes($this->order['name'])->waitFor($this->order['wait'])] : [];
 	}
 
 	public function handle(Client $client): void
 	{
+		if (isset($this->order['id'])) {
+			$query = DB::statement(...);
+			self::$result = book($this->order, $query, $query, DB::transaction(...), Fenced::once(...));
+			return;
+		}
 		DB::table('done')->insert(['name' => $this->order['name']]);
 		self::$result = perform($client, $this->order);
 	}
@@ -47,6 +53,8 @@ $providers = [RedisLockServiceProvider::class];
 $app = Application::configure($base)->withProviders($providers, false)->withExceptions()->create();
 $app->make(Kernel::class)->bootstrap();
 $redis = ['host' => explode('@', $argument['dsn'])[1], 'port' => 0, 'username' => 'app', 'password' => 'secret'];
+$database = $argument['database'];
+$hasQueue = $database['hasQueue'] ?? false;
 config([
 	'logging.default' => 'null',
 	// Keep the cache and the queue out of Redis. Otherwise, Laravel's own connection would end the worker.
@@ -55,12 +63,18 @@ config([
 	'cache.stores.redis.driver' => 'redislock',
 	'redislock.store' => 'redis',
 	'database.redis' => ['client' => 'phpredis', 'default' => $redis, 'cache' => $redis],
-	'database.default' => 'sqlite',
+	'database.default' => $database === null ? 'sqlite' : 'server',
+	'database.connections.server' => ['username' => 'app'] + (array) $database,
+	'database.connections.sender' => ['username' => 'root'] + (array) $database,
 	'database.connections.sqlite.database' => ':memory:',
 	'queue.default' => 'database',
+	'queue.connections.database.connection' => $hasQueue ? 'server' : 'sqlite',
+	// Send through another connection, because a query on the worker's own could repair it.
+	'queue.connections.sender' =>
+		['connection' => $hasQueue ? 'sender' : 'sqlite'] + config('queue.connections.database'),
 	'queue.failed.driver' => 'null',
 ]);
-array_map(DB::statement(...), [
+array_map(DB::connection('sqlite')->statement(...), [
 	...Schema::sql('sqlite'),
 	'CREATE TABLE done (name)',
 	'CREATE TABLE jobs (id INTEGER PRIMARY KEY, queue, payload, attempts, reserved_at, available_at, created_at)',
@@ -70,9 +84,17 @@ Queue::looping(static function (): void {
 	if (Job::$result !== null) {
 		tell(answer(Job::$result));
 	}
-	Job::$result = 'the job has not run';
-	// Forget a job that has gone back to its queue, because the test does not wait for it.
-	Queue::clear('default');
-	Queue::push(new Job(hear()));
+	$job = new Job(hear());
+	// The worker must also poll while its database is down.
+	Job::$result = attempt(static function () use ($job): string {
+		// Forget a job that has gone back to its queue, because the test does not wait for it.
+		Queue::connection('sender')->clear('default');
+		Queue::connection('sender')->push($job);
+		return 'the job has not run';
+	});
+	DB::disconnect('sender');
 });
-$app->make(Kernel::class)->call('queue:work --sleep=0 --memory=1024 --quiet');
+Queue::stopping(static fn (WorkerStopping $event) => print("stopped: {$event->reason?->name}\n"));
+// Give a job attempts to spare, as the quick start does. Only then does Laravel release it on its lost connection.
+$options = $database === null ? '' : '--tries=5 --timeout=0';
+exit($app->make(Kernel::class)->call("queue:work --sleep=0 --memory=1024 --quiet $options"));

@@ -14,7 +14,7 @@ use Closure;
 foreach (['include/process', 'include/cluster', 'include/sentinel', 'faults/fpm'] as $file) {
 	require_once __DIR__ . "/../../php/$file.inc";
 }
-foreach (['deployments', 'faults', 'Process', 'measure'] as $file) {
+foreach (['deployments', 'faults', 'Exited', 'Process', 'measure'] as $file) {
 	require __DIR__ . "/$file.php";
 }
 
