@@ -125,7 +125,7 @@ void rl_round_end(rl_round *round)
 rl_request_outcome rl_round_sits_out(const rl_node *node, int64_t left_ms, rl_error *error)
 {
 	rl_error_set(error, RL_SERVER, "%s: this node is new or may have lost data, so it sits out for %lld s before it "
-		"can grant locks; for a new deployment, call initializeQuorum()",
+		"can grant locks; only call initializeQuorum() if no worker has used this quorum yet",
 		node->endpoint->display, (long long) (left_ms / 1000 + (left_ms % 1000 != 0)));
 	memcpy(error->code, "SITSOUT", sizeof("SITSOUT"));
 	return RL_REQUEST_NOT_RUN;

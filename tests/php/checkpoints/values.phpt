@@ -27,10 +27,12 @@ $code = 'require ' . var_export(__DIR__ . '/constructs.inc', true) . ';
 $expected = $actual = [];
 foreach ($modes as $mode => $settings) {
 	$run = run_php($code, $settings);
-	$output = preg_replace('/^redislock: code cannot be interrupted safely.*\n/m', '', $run['output'], -1, $logged);
+	$message = '/^redislock: code cannot be interrupted safely.*only where the JIT is on.*\n/m';
+	$output = preg_replace($message, '', $run['output'], -1, $logged);
 	[$jit, $seen] = json_decode($output, true) ?? throw new RuntimeException("$mode: status $run[status], $output");
 	$doctor = tool(['doctor', '--json'], settings: ['redislock.interrupt' => '1'] + $settings, folder: __DIR__);
-	$hint = in_array('jit', array_column(json_decode($doctor['out'], true)['findings'], 'id'), true);
+	$remedies = array_column(json_decode($doctor['out'], true)['findings'], 'remedy', 'id');
+	$hint = str_contains($remedies['jit'] ?? '', 'only where the JIT is on');
 	$expected[$mode] = [0, [], [], !$jit, (int) $jit, $jit];
 	$actual[$mode] = [$run['status'], $seen['wrong'], $seen['not stopped'], $seen['interrupted'] > 0, $logged, $hint];
 }

@@ -20,7 +20,7 @@ foreach ([3, 5] as $count) {
 	same(array_fill(0, $count, null), $states(), "$on: new servers know nothing");
 	$begin = hrtime(true);
 	foreach (['acquire()' => fn () => $client->lock('job')->acquire(), 'synchronized()' => fn () => $client->lock('job')->synchronized(fn () => print("called\n")), 'inspect()' => fn () => $client->inspect('job')] as $name => $call) {
-		$advice = 'for a new deployment, call initializeQuorum()';
+		$advice = 'only call initializeQuorum() if no worker has used this quorum yet';
 		$error = throws(RedisLock\QuorumException::class, $call, "$on: a new quorum refuses $name", $advice);
 		preg_match('/' . SITS_OUT . ' (\d+) s/', show($error), $left);
 		between(180 - (hrtime(true) - $begin) / 1e9, 180, (int) ($left[1] ?? 0), "$on: $name: 180 s at first");

@@ -12,7 +12,7 @@ const SIT_OUT = 180;
 
 /** The seconds in "sits out for N s". */
 $left = function (?string $message): ?int {
-	return preg_match('/^(\S+): ' . SITS_OUT . ' (\d+) s before it can grant locks; for a new deployment, call initializeQuorum\(\)$/', (string) $message, $match) ? (int) $match[2] : null;
+	return preg_match('/^(\S+): ' . SITS_OUT . ' (\d+) s before it can grant locks; only call initializeQuorum\(\) if no worker has used this quorum yet$/', (string) $message, $match) ? (int) $match[2] : null;
 };
 /** The least that is left of a time to sit out which began after that moment. */
 $least = fn (int $moment): float => SIT_OUT - 1 - (hrtime(true) - $moment) / 1e9;
