@@ -22,8 +22,9 @@ final class JitCheck implements Check
 				null,
 				'redislock.interrupt has no effect while opcache.jit is enabled, so a job that loses its lock keeps '
 					. 'running until the lock is next checked, for example by assertHeld()',
-				'Call assertHeld() in long loops and set redislock.interrupt=0, or turn the JIT off with '
-					. 'opcache.jit=disable.',
+				'Call assertHeld() in long loops, or turn the JIT off with opcache.jit=disable. To silence this hint, '
+					. 'set redislock.interrupt=0 only where the JIT is on, because processes without the JIT would no '
+					. 'longer be interrupted either.',
 			);
 		}
 	}

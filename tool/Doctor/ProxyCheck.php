@@ -40,8 +40,8 @@ final class ProxyCheck implements Check
 					$node->address(),
 					"this seems to be a proxy, not Redis: $sign",
 					"Connect redislock directly to Redis. Proxies such as Twemproxy and Envoy block some commands and "
-						. "may spread one lock's keys across servers. If this is Redis with INFO renamed or disabled, "
-						. "enable that command again.",
+						. "may spread one lock's keys across servers. " . Finding::MOVES_LOCKS . " If this is Redis "
+						. "with INFO renamed or disabled, enable that command again.",
 				);
 			}
 		}

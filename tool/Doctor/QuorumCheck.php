@@ -9,6 +9,9 @@ use RedisLock\Tool\QuorumNode;
 /** Whether the nodes of a quorum are what they are taken for: different servers, in service. */
 final class QuorumCheck implements Check
 {
+	private const NEW_LIST = 'Follow "Changing the list of servers" in docs/quorum.md, because workers with different '
+		. 'lists can hold the same lock.';
+
 	public function title(): string
 	{
 		return 'the nodes of a quorum are different servers, and in service';
@@ -26,7 +29,7 @@ final class QuorumCheck implements Check
 				null,
 				'a quorum of ' . count($patient->context->servers()) . ' nodes tolerates no more failures than '
 					. 'it would with one node fewer',
-				'Add or remove a node so that the quorum has an odd number of them.',
+				'Add or remove a node so that the quorum has an odd number of them. ' . self::NEW_LIST,
 			);
 		}
 		yield Finding::hint(
@@ -47,8 +50,9 @@ final class QuorumCheck implements Check
 					'node-new',
 					$node->address(),
 					'this node is not in service because it is new, or was restarted or flushed',
-					'If the whole quorum is new, run `redislock quorum-init`. If it is already in use, wait: the node '
-						. 'rejoins automatically three minutes after your application first contacts it.',
+					'If no worker has used this quorum yet, run `redislock quorum-init`. Otherwise, the node rejoins '
+						. 'three minutes after it is first contacted with this prefix. To start that time now, run '
+						. '`redislock inspect` with any lock name.',
 				);
 			} elseif ($seen->state === QuorumNode::SITS_OUT) {
 				yield Finding::warning(
@@ -88,7 +92,7 @@ final class QuorumCheck implements Check
 					$node->address(),
 					"this node and $ids[$id] are the same server, so the quorum counts it twice",
 					'Run a separate Redis server for each node. A different database or host name on the same server '
-						. 'is not enough.',
+						. 'is not enough. ' . self::NEW_LIST,
 				);
 			}
 			$ids[$id] ??= $node->address();
@@ -102,7 +106,9 @@ final class QuorumCheck implements Check
 					null,
 					implode(', ', $addresses) . ' are on the same machine (' . $host
 						. '), so a single outage takes all of them down',
-					'Run each node on its own machine, with independent power and networking.',
+					'Run each node on its own machine, with independent power and networking. Move one node at a time, '
+						. 'as in "Restarting and replacing nodes" in docs/quorum.md. Otherwise, two workers can hold '
+						. 'the same lock.',
 				);
 			}
 		}

@@ -45,7 +45,7 @@ final class ServerCheck extends NodeCheck
 				$node->address(),
 				'this server runs Kvrocks rather than Redis or Valkey',
 				'Use Redis or Valkey if you need failovers. redislock has only been tested with Kvrocks 2.14 as a '
-					. 'single server.',
+					. 'single server. ' . Finding::MOVES_LOCKS,
 			);
 		} elseif ($version === '' || version_compare($version, $least, '<')) {
 			yield Finding::problem(
@@ -63,7 +63,7 @@ final class ServerCheck extends NodeCheck
 					$node->address(),
 					"this server runs $other rather than Redis or Valkey",
 					'Use Redis or Valkey if you can. redislock has not been tested with this server, where scripts and '
-						. 'key expiry may behave differently.',
+						. 'key expiry may behave differently. ' . Finding::MOVES_LOCKS,
 				);
 			}
 		}

@@ -22,9 +22,9 @@ final class TimeoutCheck implements Check
 			foreach (['timeout', 'connect_timeout'] as $name) {
 				$seconds = $node->dsn[$name];
 				$setting = $this->application->whereToSet($name, $seconds) ?? "redislock.$name, or ?$name= in the DSN,";
-				$remedy = "Set $setting to less than a sixth of your shortest lock TTL, "
-					. "or use longer TTLs. If your shortest TTL is not {$patient->ttl} s, pass it to doctor "
-					. "with --ttl.";
+				$remedy = "Use longer TTLs, or set $setting to less than a sixth of your shortest lock TTL. Calls then "
+					. "fail sooner when Redis is slow. If your shortest TTL is not {$patient->ttl} s, pass it to "
+					. "doctor with --ttl.";
 				if ($seconds >= $patient->ttl) {
 					yield Finding::problem(
 						'timeout-lease',

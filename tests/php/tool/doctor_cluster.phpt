@@ -66,14 +66,15 @@ check($ran['status'] === 77 && str_contains($ran['err'], 'cluster'), 'ls without
 found(doctor([], $blind), 'not-checked', 'unknown', 'doctor without it', '+cluster|slots');
 
 // More replicas are asked for than there are.
-found(doctor([], ['REDISLOCK_SERVERS' => $cluster->dsn(query: 'replicas=1')] + $environment), 'replicas-missing', 'problem', 'replicas=1, and there is none', 'NOREPLICAS');
+found(doctor([], ['REDISLOCK_SERVERS' => $cluster->dsn(query: 'replicas=1')] + $environment), 'replicas-missing', 'problem', 'replicas=1, and there is none', 'NOREPLICAS', 'has taken over');
 
 // A master is gone, and nobody takes over.
 $cluster->nodes[1]->kill();
 $cluster->setNodeTimeout(1000);
 wait_until(fn () => !str_contains($cluster->nodes[0]->connect()->must('CLUSTER', 'INFO'), 'cluster_slots_fail:0'), 'the others have noticed');
-found($said = doctor([], $environment), 'slots-without-master', 'problem', 'a master without a replica is gone', 'of 16384');
+found($said = doctor([], $environment), 'slots-without-master', 'problem', 'a master without a replica is gone', 'of 16384', 'restart the failed master');
+check(!str_contains($said['ids']['slots-without-master']['remedy'], '--cluster fix'), 'its slots are not given away');
 found($said, 'unreachable', 'problem', 'which one it is', (string) $cluster->nodes[1]->port);
 done();
---EXPECT--
-52 checks passed
+--EXPECTF--
+%d checks passed

@@ -27,7 +27,8 @@ foreach ([0, 2] as $database) {
 	foreach ([null, $server->dsn('', "db=$database")] as $adminDsn) {
 		$said = doctor([], ['REDISLOCK_SERVERS' => $dsn, 'REDISLOCK_ADMIN_SERVERS' => $adminDsn]);
 		same(['missing-database'], array_column($said['all'], 'id'), "database $database: one finding");
-		found($said, 'missing-database', 'problem', "database $database", "may not use database $database");
+		$words = ["may not use database $database", 'your other workers'];
+		found($said, 'missing-database', 'problem', "database $database", ...$words);
 	}
 	same(1, paste($said, 'missing-database', $server), 'the remedy is one command');
 	check($acquire() > 0, "database $database: after it, the lock works");

@@ -21,7 +21,7 @@ $proxy = new Twemproxy($server);
 
 $environment = ['REDISLOCK_SERVERS' => $proxy->dsn, 'REDISLOCK_PREFIX' => 'test:'];
 $said = doctor([], $environment);
-found($said, 'proxy', 'problem', 'Twemproxy', 'Twemproxy', 'directly to Redis');
+found($said, 'proxy', 'problem', 'Twemproxy', 'Twemproxy', 'directly to Redis', 'stop them all first');
 found($said, 'blpop-forbidden', 'warning', 'BLPOP', 'closed the connection');
 check(!isset($said['ids']['missing-command']) && !isset($said['ids']['not-checked']), 'what scripts do works behind it, and nothing that it does not know is asked again', said: $said['all']);
 same(1, $said['status'], 'exit status');
