@@ -204,8 +204,8 @@ tests:
             exp_annotations:
               summary: Some locks take more than 5 seconds to acquire.
               description: >-
-                5% of the successful acquire calls in web (invoice) take 7.5s or longer. Use more specific lock names,
-                or do less work while holding the lock.
+                5% of the successful acquire calls in web (invoice) take 7.5s or longer. Do less work while holding the
+                lock, or see the runbook for other remedies.
               runbook: docs/metrics.md#redislockwaitslong
 
   - name: two commands in a hundred take 0.25 to 0.5 seconds

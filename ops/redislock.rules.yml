@@ -111,8 +111,8 @@ groups:
           summary: Some locks take more than 5 seconds to acquire.
           description: >-
             5% of the successful acquire calls in {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} take
-            {{ $value | humanizeDuration }} or longer. Use more specific lock names, or do less work while holding the
-            lock.
+            {{ $value | humanizeDuration }} or longer. Do less work while holding the lock, or see the runbook for other
+            remedies.
           runbook: docs/metrics.md#redislockwaitslong
 
       - alert: RedislockSlow
