@@ -136,5 +136,6 @@ final class SettingsTest extends TestCase
 			$report = $failure->getMessage();
 		}
 		$this->assertStringContainsString('redislock.dsn is empty', $report);
+		$this->assertStringContainsString('stop them before you start new ones', $report);
 	}
 }
