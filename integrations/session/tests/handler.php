@@ -253,7 +253,7 @@ $legacy = new Site('plain', $prepend, ['unlocked' => 1], workers: 8);
 check_burst($legacy, 'auto_prepend_file');
 $early = new Site('plain', ['session.auto_start' => '1'] + $prepend, workers: 1);
 same(500, $early->get(null, 'add')->status, 'session.auto_start is refused');
-contains('turn session.auto_start off', $early->errors(), 'with the reason');
+contains('turn session.auto_start off, and call session_start()', $early->errors(), 'with the remedy');
 
 $fixed = new Site('plain', ['php_admin_value[session.save_handler]' => 'files'] + $ini, workers: 1);
 contains('instead of php_admin_value', $fixed->get(null, 'add')->body, 'a handler that PHP would ignore is refused');
