@@ -1,6 +1,6 @@
 <?php
 
-/* The pause before a repeat tells the table of that repeat. PHP prefers a function of the caller's namespace. */
+/* The pause before a repeat tells a test of that repeat. PHP prefers a function of the caller's namespace. */
 
 declare(strict_types=1);
 
@@ -8,6 +8,6 @@ namespace RedisLock\Worker;
 
 function usleep(int $microseconds): void
 {
-	$GLOBALS['before_repeat']();
+	($GLOBALS['before_repeat'] ?? null)?->__invoke();
 	\usleep($microseconds);
 }
