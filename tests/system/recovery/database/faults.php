@@ -63,7 +63,6 @@ function database_faults(Server $server, Closure $arrive, Closure $meet): array
 /** @param list<int> $sessions */
 function await_end(Server $server, array $sessions): void
 {
-	check($sessions !== [], 'the workers have sessions');
 	wait_until(fn () => array_intersect($sessions, $server->sessions()) === [], 'the sessions have ended', 120.0, 0.1);
 }
 

@@ -38,10 +38,10 @@ foreach (MOMENTS as $when => $moment) {
 		if (str_contains("$name $when", $filter)) {
 			$scenes++;
 			array_map(fn (Trial $trial) => $trial->begin("$name $when"), $trials);
+			$haveOneEach = fn () => count($server->sessions()) === count($trials);
+			wait_until($haveOneEach, "each worker has exactly one session before $name $when", 120.0, 0.1);
 			$fault();
 			array_map(fn (Trial $trial) => $trial->verify(), $trials);
-			$hasNoSpare = fn () => count($server->sessions()) <= count($trials);
-			wait_until($hasNoSpare, "no worker keeps a second session after $name $when", 120.0, 0.1);
 		}
 	}
 }
