@@ -38,7 +38,7 @@ final class Process
 		}
 		putenv('TEST_PHP_EXTRA_ARGS=' . implode(' ', array_map(escapeshellarg(...), $options)));
 		// Keep a busy machine from adding faults of Redis to those of the database.
-		$settings = $database === null ? [] : ['redislock.timeout' => '30'];
+		$settings = $database === null ? [] : ['redislock.connect_timeout' => '30', 'redislock.timeout' => '30'];
 		$this->worker = match ($kind) {
 			'fpm' => new Fpm("$code $client echo json_encode($run(\$client, json_decode(\$_GET['job'], true)));"),
 			'plain', 'laravel', 'symfony' =>

@@ -132,7 +132,7 @@ final class Trial
 	/** A newer holder takes the job's lock, and records its fencing token. */
 	private function overtake(array $job): void
 	{
-		$client = new Client($this->redis->dsn(), Deployment::PREFIX, timeout: 30.0, persistent: false);
+		$client = new Client($this->redis->dsn(), Deployment::PREFIX, connectTimeout: 30.0, timeout: 30.0);
 		$this->expect(true, (bool) $client->forceRelease($job['name']), 'the job has held its lock');
 		$guard = new FenceGuard($this->server->connect());
 		$client->lock($job['name'], 600.0)->synchronized(fn (int $fence) => $guard->claim($job['name'], $fence));
