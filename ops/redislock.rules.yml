@@ -1,4 +1,4 @@
-# Alerts on the metrics of redislock, for Prometheus. docs/metrics.md says what each means and what to do.
+# Alerts on the metrics of redislock, for Prometheus. docs/metrics.md says what to do about each.
 # scripts/test checks them with promtool: ops/redislock.rules.test.yml has a case for every one.
 groups:
   - name: redislock
