@@ -1,7 +1,8 @@
 <?php
 
 /*
- * Runs the manual's commands for a planned Sentinel failover while workers acquire locks. No grant may be lost.
+ * Runs the manual's commands for a planned Sentinel failover while workers acquire locks and queue jobs.
+ * No grant and no job may be lost.
  *
  *   php planned_failover.php PAGE
  *
@@ -29,6 +30,24 @@ const WORKER = <<<'PHP'
 			tell($grants);
 			$grants = [];
 		}
+	}
+	PHP;
+
+// Like a framework's queue, it keeps its connection until a command fails.
+const PRODUCER = <<<'PHP'
+	$redis = new RespConnection("tcp://127.0.0.1:$argument", 120.0);
+	$jobs = [];
+	try {
+		do {
+			$job = uniqid('job-');
+			$redis->must('RPUSH', 'queue', $job);
+			if (array_push($jobs, $job) === 1) {
+				tell('queued');
+			}
+			usleep(10_000);
+		} while (true);
+	} catch (RuntimeException) {
+		tell($jobs);
 	}
 	PHP;
 
@@ -93,7 +112,11 @@ for ($round = 1; $round <= $rounds; $round++) {
 	$watched->settle();
 	$old = $watched->master();
 	await_grants($workers, $old, $grants);
+	$producer = new Worker(PRODUCER, $old->port);
+	$producer->hear();
 	$new = fail_over($watched, $commands);
+	$lost = array_diff($producer->hear(), $new->connect()->must('LRANGE', 'queue', 0, -1));
+	same(0, count($lost), "failover $round: jobs that were lost");
 	await_grants($workers, $new, $grants);
 	same(0, count(missing($grants, $new)), "failover $round: grants that were lost");
 	same(true, $job->isHeld(), "failover $round: a running job keeps its lock");
