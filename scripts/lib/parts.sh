@@ -28,7 +28,7 @@ define_part symfony  integrations '^integrations/symfony, Symfony '
 define_part packages 'integrations scenarios' \
 	'^integrations/([a-z]+$|symfony, the quick start|symfony on (DBAL|the poly))|^Kvrocks|^plain commands'
 define_part faults   scenarios 'fenced writes under faults$|, stalls$|on Galera$|^MySQL: '
-define_part runtimes 'integrations scenarios' '^the reload with |under (Horizon|Octane)$|on RabbitMQ$|^recovery: '
+define_part runtimes 'integrations scenarios' '^the reload with |under (Horizon|Octane)$|on RabbitMQ$|^recovery: |on a system in use$'
 define_part fence    scenarios '^the fence: '
 for database in pgsql mariadb mysql sqlite; do
 	define_part "withdrawals-$database" scenarios "^once\(\): withdrawals under faults, $database$"
