@@ -16,6 +16,10 @@ declare(strict_types=1);
 $db = new PDO('sqlite::memory:'); // use your database here
 $db->exec('CREATE TABLE purchase (request VARCHAR(100) NOT NULL PRIMARY KEY, payment VARCHAR(100) NOT NULL)');
 
+/**
+ * Take $user from the session, and never from the form. A repeated key returns the first payment, even if the rest of
+ * the form has changed, so only deliver what that payment was for.
+ */
 function purchase(PDO $db, int $user, string $key, callable $pay): string
 {
 	if (!preg_match('/^[0-9a-f]{32}$/D', $key)) {

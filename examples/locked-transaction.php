@@ -12,6 +12,7 @@ declare(strict_types=1);
 $db = new PDO('sqlite::memory:'); // use your database here
 $db->exec('CREATE TABLE booking (room INTEGER NOT NULL)');
 
+/** Build $name from a row's key, and not from a request's text. See docs/locks.md#choosing-a-name. */
 function lockedTransaction(PDO $db, string $name, callable $work): mixed
 {
 	$lock = new RedisLock($name, ttl: 30.0);

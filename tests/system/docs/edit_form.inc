@@ -17,6 +17,7 @@ $db->exec('UPDATE product SET stock = stock - 2');
 same(true, save_product($db, 1, 'Resent', 117, 115, 'c'), 'the form is sent again after two sales');
 same(['Resent', 115], $row(), 'it keeps those sales too');
 throws(InvalidArgumentException::class, fn () => save_product($db, 1, 'No ID', 1, 115, ''), 'a form without an ID');
+throws(InvalidArgumentException::class, fn () => save_product($db, 1, 'Tea', -1, 115, 'e'), 'a negative stock');
 
 (new RedisLock\Pdo\FenceGuard($db))->claim('product:1', RedisLock\Pdo\FenceGuard::MAX_FENCE);
 throws(RedisLock\Pdo\StaleFenceException::class, fn () => save_product($db, 1, 'Late', 1, 115, 'd'), 'a newer holder');
