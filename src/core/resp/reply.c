@@ -124,7 +124,8 @@ static void *create_string(const redisReadTask *task, char *data, size_t length)
 	rl_value *value;
 
 	if (is_in_table(task)) {
-		return add_line(task, '$', data, length);
+		/* What follows a line break would pass for further values, and for numbers that have no digit. */
+		return memchr(data, '\n', length) == NULL ? add_line(task, '$', data, length) : NULL;
 	}
 	if (place(task, &value) == NULL || length > RL_REPLY_MAX_BYTES - reply->text.length) {
 		return NULL;
