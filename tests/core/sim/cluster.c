@@ -36,7 +36,10 @@ int cluster_port(int number)
 
 int cluster_node_at(int port)
 {
-	return (port - CLUSTER_PORT) % SIM_NODES;
+	const int number = (port - CLUSTER_PORT) % SIM_NODES;
+
+	/* A fuzzed reply can name any port. */
+	return number >= 0 && number < sim_profile.nodes ? number : 0;
 }
 
 bool cluster_is_stale(int port, bool *silent)

@@ -41,6 +41,9 @@ bool cluster_counts(const node *node);
 /* A command that names these keys. True: it does not belong here, and the client was told so. */
 bool cluster_turns_away(node *node, wire *wire, const store_text *keys, int count);
 
+/* For forged redirections: a single server refuses the commands of a cluster, instead of ending the simulation. */
+extern bool cluster_may_be_imitated;
+
 /* A command that only such servers know. False: it is none. */
 bool cluster_run(node *node, wire *wire, const store_text *arguments);
 

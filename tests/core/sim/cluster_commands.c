@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+bool cluster_may_be_imitated;
+
 static void reply(wire *wire, const char *text)
 {
 	wire_reply(wire, text, strlen(text));
@@ -148,6 +150,10 @@ bool cluster_run(node *node, wire *wire, const store_text *arguments)
 
 	while (which < 4 && !store_same(arguments[0], (store_text) {names[which], strlen(names[which])})) {
 		which++;
+	}
+	if (!sim_profile.cluster && cluster_may_be_imitated && which <= 1) {
+		reply(wire, "-ERR This instance has cluster support disabled\r\n");
+		return true;
 	}
 	switch (sim_profile.cluster ? which : 4) {
 		case 0:
