@@ -81,7 +81,7 @@ final class Client implements LockProvider
 		$names = [$keys->lock, $keys->beside('fence'), $keys->beside('wait'), $keys->beside('holders')];
 		$answer = (new Call($place))->persist(fn (): array => $place->server->script('inspect', $names, $details ? ['details'] : []));
 		[$held, $token, $left, $fence, $waiters] = $answer;
-		$holders = self::holders($answer[6] ?? '');
+		$holders = self::holders($answer[6] ?? '') ?? throw $place->server->unexpectedAnswer();
 		$records = Details::split($answer[7] ?? '');
 		foreach ($details ? $holders : [] as $i => $holder) {
 			$holders[$i] += Details::describe($holder['token'], $records[$i] ?? '');
@@ -96,16 +96,21 @@ final class Client implements LockProvider
 		] + ($holders === [] ? [] : ['holders' => $holders]);
 	}
 
-	/** Each is written "milliseconds permits length token". @return list<array{token: string, remaining: float, permits: int}> */
-	private static function holders(string $text): array
+	/**
+	 * Each is written "milliseconds permits length token". Returns null if the text is no such list.
+	 *
+	 * @return ?list<array{token: string, remaining: float, permits: int}>
+	 */
+	private static function holders(#[\SensitiveParameter] string $text): ?array
 	{
 		$holders = [];
-		while ($text !== '') {
-			[$left, $permits, $length, $text] = explode(' ', $text, 4);
-			$holders[] = ['token' => substr($text, 0, (int) $length), 'remaining' => $left / 1000.0, 'permits' => (int) $permits];
-			$text = substr($text, (int) $length);
+		for ($at = 0; preg_match('/\G(\d{1,18}) (\d{1,18}) (\d{1,18}) /', $text, $head, 0, $at) === 1;) {
+			[$numbers, $left, $permits, $length] = $head;
+			$token = substr($text, $at + strlen($numbers), (int) $length);
+			$holders[] = ['token' => $token, 'remaining' => (int) $left / 1000.0, 'permits' => (int) $permits];
+			$at += strlen($numbers) + (int) $length;
 		}
-		return $holders;
+		return $at === strlen($text) ? $holders : null;
 	}
 
 	/** Runs a script that gets the keys of an exclusive lock. */

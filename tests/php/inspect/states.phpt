@@ -7,6 +7,7 @@ redislock
 --FILE--
 <?php
 require __DIR__ . '/../include/shared.inc';
+require __DIR__ . '/../include/fault_proxy.inc';
 
 $client = client();
 $empty = ['held' => false, 'token' => null, 'remaining' => null, 'fence' => null, 'waiters' => false];
@@ -48,7 +49,23 @@ redis()->must('DEL', fence_key('job'));
 redis()->must('RPUSH', lock_key('job'), 'x');
 server_error('WRONGTYPE', fn () => $client->inspect('job'), 'a lock key of another type');
 redis()->must('DEL', lock_key('job'));
+
+// The holders of a shared lock are a list within one string: "LEFT PERMITS LENGTH TOKEN" for each.
+$server = RedisServer::start();
+$proxy = FaultProxy::before($server);
+$client = $proxy->client(timeout: 60.0);
+$client->inspect('job');
+$answer = function (string $holders, string $details = '') use ($proxy): void {
+	$strings = implode(array_map(fn (string $text) => '$' . strlen($text) . "\r\n$text\r\n", [$holders, $details]));
+	$proxy->onReply('inspect', 'replace', bytes: "*8\r\n:1\r\n\$0\r\n\r\n:9\r\n\$1\r\n5\r\n:0\r\n:0\r\n$strings");
+};
+foreach (['9 1 4 abc', '9 1 50000000 abc', '9 1 -1 abc', '9 1 3 abc9 1', '9 1 3', 'inf 1 8 4000 abc'] as $holders) {
+	$answer($holders);
+	throws(RedisLock\ServerException::class, fn () => $client->inspect('job'), "\"$holders\"", 'unexpected answer');
+}
+$answer('9 1 3 abc', '99999999999999999999 1~2 host');
+same(null, $client->inspect('job', details: true)['holders'][0]['details'], 'details with a wrong length');
 done();
 ?>
 --EXPECT--
-20 checks passed
+27 checks passed
