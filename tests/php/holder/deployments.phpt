@@ -1,5 +1,5 @@
 --TEST--
-Minimum hold time and holder details on a cluster, behind Sentinel and on a quorum
+Minimum hold time, holder details and hostile texts on a cluster, behind Sentinel and on a quorum
 --EXTENSIONS--
 redislock
 --SKIPIF--
@@ -10,12 +10,14 @@ require __DIR__ . '/../include/skipif_slow.inc';
 <?php
 require __DIR__ . '/holder.inc';
 require __DIR__ . '/../include/cluster.inc';
+require __DIR__ . '/../include/hostile_texts.inc';
 require __DIR__ . '/../include/sentinel.inc';
 require __DIR__ . '/../quorum/quorum.inc';
 
 $patient = ['timeout' => 20.0, 'connectTimeout' => 20.0];
 $cluster = new Cluster(options: ['cluster-node-timeout' => '60000']);
 check_provider($client = $cluster->client(...$patient));
+check_hostile_texts($client, 'a cluster');
 
 // The lock key has moved, and its other keys have not.
 $lock = take($client, 'exclusive', 'moving', label: 'job');
@@ -30,11 +32,13 @@ same(1, $to->must('CLUSTER', 'COUNTKEYSINSLOT', $slot), 'no key is created that 
 
 $watched = new Watched(downAfter: 60_000);
 check_provider($watched->client('replicas=1', ...$patient));
+check_hostile_texts($watched->client('', ...$patient), 'Sentinel');
 
 // With one node down, every call waits for both others.
 $quorum = Quorum::start(3);
 $quorum->kill(2);
 check_provider($client = $quorum->client(...$patient), ['exclusive', 'set']);
+check_hostile_texts($client, 'a quorum', ['exclusive', 'set']);
 $quorum->look(0)->must('SET', fence_key('raised'), '8000000000000000');
 $lock = take($client, 'exclusive', 'raised', label: 'job');
 foreach ([0, 1] as $node) {
@@ -45,4 +49,4 @@ $quorum->look(1)->must('INCR', fence_key('raised'));
 same(null, label($client, 'raised'), 'a node that missed a takeover does not name the holder');
 done();
 --EXPECT--
-747 checks passed
+750 checks passed
