@@ -50,8 +50,9 @@ final class Details
 	public static function split(string $text): array
 	{
 		$records = [];
-		for ($at = 0; preg_match('/\G(\d{1,18}) /', $text, $head, 0, $at) === 1; $at += strlen($head[0]) + (int) $head[1]) {
+		for ($at = 0; preg_match('/\G(\d{1,18}) /', $text, $head, 0, $at) === 1;) {
 			$records[] = substr($text, $at + strlen($head[0]), (int) $head[1]);
+			$at += strlen($head[0]) + (int) $head[1];
 		}
 		return $records;
 	}

@@ -12,6 +12,5 @@ require __DIR__ . '/../include/hostile_texts.inc';
 $server = RedisServer::start();
 check_hostile_texts($server->client(timeout: 20.0), 'one server');
 done();
-?>
 --EXPECT--
 1 checks passed
