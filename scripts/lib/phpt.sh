@@ -103,7 +103,7 @@ run_phpt() {
 	rm -rf "$copy"
 	mkdir -p "$copy/tests"
 	cp -R "$root/bin" "$root/tool" "$root/man" "$copy"
-	cp -R "$root/tests/php" "$copy/tests"
+	cp -R "$root/tests/php" "$root/tests/support" "$copy/tests"
 	mkdir "$copy/src" && cp -R "$root/src/lua" "$copy/src"
 	[ "$variant" != polyfill ] || use_polyfill "$copy"
 	mapfile -t options < <(php_options "$so")
