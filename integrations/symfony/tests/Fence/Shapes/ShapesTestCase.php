@@ -17,7 +17,9 @@ abstract class ShapesTestCase extends FenceTestCase
 	protected const CUSTOMERS = ['aaaaaaaa-0000-4000-8000-000000000001', 'bbbbbbbb-0000-4000-8000-000000000002'];
 
 	/** Each comes before those that it refers to. */
-	private const TABLES = ['parts', 'contracts', 'slots', 'gifts', 'lines', 'links', 'tags', 'baskets', 'customers'];
+	private const TABLES = [
+		'parts', 'contracts', 'slots', 'gifts', 'lines', 'links', 'fans', 'tags', 'baskets', 'customers',
+	];
 
 	private ?Shop $current = null;
 

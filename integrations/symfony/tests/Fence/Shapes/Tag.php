@@ -14,8 +14,12 @@ class Tag
 	#[ORM\ManyToMany(Basket::class, mappedBy: 'tags')]
 	public Collection $baskets;
 
+	#[ORM\ManyToMany(Customer::class), ORM\JoinTable('shape_fans')]
+	public Collection $fans;
+
 	public function __construct(#[ORM\Id, ORM\Column(length: 5)] public string $id)
 	{
 		$this->baskets = new ArrayCollection();
+		$this->fans = new ArrayCollection();
 	}
 }
