@@ -100,7 +100,7 @@ final class SpooledRows
 		}
 		$this->unread--;
 		$length = ((array) unpack('J', (string) $this->file->fread(8)))[1];
-		// phpcs:ignore RedisLock.Security.Unserialize -- add() has serialized these bytes into our own temporary file.
+		// Safe to unserialize, because add() has written these bytes to our own temporary file.
 		[$row, $binary] = unserialize((string) $this->file->fread($length), ['allowed_classes' => [stdClass::class]]);
 		if ($binary === []) {
 			return $row;
