@@ -25,11 +25,14 @@ final class TextSearch
 			s:9:"relations"; a:\d++:\{([^{}]*+)\} ~x
 		REGEX;
 
+	private const KEY = '/i:\d++;(?|i:(-?\d++)|s:\d++:"([^"]*+)");/';
+
 	/**
-	 * @var array<array-key, array<string, list<array<array-key, int>>>> by key and class, for each identifier of that
-	 *      row: the names of its relations, as keys
+	 * All its keys come from the job's models, so that a text can neither fill the memory nor make hashes collide.
+	 *
+	 * @var array<string, array<array-key, array<string, int>>> by class, key and relation. "" stands for the row
 	 */
-	private array $found = [];
+	private array $counts = [];
 
 	/**
 	 * @param list<string> $texts
@@ -37,17 +40,17 @@ final class TextSearch
 	 */
 	public function __construct(array $texts, array $held)
 	{
-		foreach ($texts as $text) {
-			preg_match_all(self::IDENTIFIER, $text, $identifiers, PREG_SET_ORDER);
-			foreach ($identifiers as [, $class, $ids, $relations]) {
-				$class = Relation::getMorphedModel($class) ?? $class;
-				$relations = array_flip(self::valuesIn($relations));
-				foreach (self::valuesIn(str_starts_with($ids, 'a:') ? $ids : "i:0;$ids") as $id) {
-					$id = isset($held[$id]) ? $id : KeySpelling::guess($id);
-					if (isset($held[$id])) {
-						$this->found[$id][$class][] = $relations;
-					}
+		foreach ($held as $id => $models) {
+			foreach ($models as $model) {
+				$zeros = array_fill_keys(['', ...$model->getQueueableRelations()], 0);
+				foreach (self::classesOf($model) as $class) {
+					$this->counts[$class][$id] = $zeros + ($this->counts[$class][$id] ?? []);
 				}
+			}
+		}
+		foreach ($texts as $text) {
+			foreach (self::matches(self::IDENTIFIER, $text) as [, $class, $ids, $relations]) {
+				$this->add(Relation::getMorphedModel($class) ?? $class, $ids, $relations);
 			}
 		}
 	}
@@ -57,22 +60,40 @@ final class TextSearch
 		return str_contains($text, 'Identifier":');
 	}
 
-	/** How many identifiers name the model's row, or only that relation of it. */
-	public function count(Model $model, ?string $relation = null): int
+	/** How many identifiers name the model's row, or that relation of it. */
+	public function count(Model $model, string $relation = ''): int
 	{
-		$count = 0;
-		// A row can choose a subclass as it is restored.
-		foreach ([$model::class, ...class_parents($model)] as $class) {
-			$found = $this->found[(string) $model->getQueueableId()][$class] ?? [];
-			$count += count($relation === null ? $found : array_column($found, $relation));
-		}
-		return $count;
+		$id = (string) $model->getQueueableId();
+		$ofClass = fn (string $class): int => $this->counts[$class][$id][$relation] ?? 0;
+		return array_sum(array_map($ofClass, self::classesOf($model)));
 	}
 
-	/** @return list<string> the numbers and strings in a serialized list */
-	private static function valuesIn(string $list): array
+	/** Counts one identifier, whose keys and relations are still serialized. */
+	private function add(string $class, string $ids, string $relations): void
 	{
-		preg_match_all('/i:\d++;(?|i:(-?\d++)|s:\d++:"([^"]*+)");/', $list, $found);
-		return $found[1];
+		$isNamed = ['' => true];
+		foreach (self::matches(self::KEY, str_starts_with($ids, 'a:') ? $ids : "i:0;$ids") as [, $id]) {
+			$id = isset($this->counts[$class][$id]) ? $id : KeySpelling::guess($id);
+			foreach (array_keys($this->counts[$class][$id] ?? []) as $name) {
+				$isNamed[$name] ??= str_contains($relations, "\"$name\";");
+				$this->counts[$class][$id][$name] += (int) $isNamed[$name];
+			}
+		}
+	}
+
+	/** @return iterable<list<string>> one match at a time, because a long text can have millions */
+	private static function matches(string $pattern, string $text): iterable
+	{
+		$offset = 0;
+		while (preg_match($pattern, $text, $match, PREG_OFFSET_CAPTURE, $offset) === 1) {
+			$offset = $match[0][1] + strlen($match[0][0]);
+			yield array_column($match, 0);
+		}
+	}
+
+	/** @return array<string> the class in an identifier can be a parent, because a row can choose a subclass */
+	private static function classesOf(Model $model): array
+	{
+		return [$model::class, ...class_parents($model)];
 	}
 }
