@@ -57,7 +57,7 @@ final class TextSearch
 
 	public static function mayFindModelsIn(string $text): bool
 	{
-		return str_contains($text, 'Identifier":');
+		return str_contains($text, 'Identifier":') && str_contains($text, '{s:5:"class";');
 	}
 
 	/** How many identifiers name the model's row, or that relation of it. */
