@@ -163,7 +163,12 @@ $parent = getmypid();
 $password = function () use (&$child, $client) {
 	$child = pcntl_fork();
 	if ($child === 0) {
-		$client(fn () => 'third', 'other')->inspect('job');
+		$other = $client(fn () => 'third', 'other');
+		$other->inspect('job');
+		// The polyfill only notices the fork after the child has sent the command too, so let the parent go first.
+		if (on_polyfill()) {
+			wait_until(fn () => $other->inspect('queue')['held'], 'the parent has the lock');
+		}
 	}
 	return 'second';
 };
