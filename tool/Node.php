@@ -60,7 +60,8 @@ final class Node
 	{
 		if (!isset($this->info[$section]) || $fresh) {
 			preg_match_all('/^([^#:\r\n][^:\r\n]*):(.*?)\r?$/m', (string) $this->must('INFO', $section), $found);
-			$this->info[$section] = array_combine($found[1], $found[2]);
+			// The first field of a name counts, because Valkey's availability zone can contain further lines.
+			$this->info[$section] = array_combine(array_reverse($found[1]), array_reverse($found[2]));
 		}
 		return $this->info[$section];
 	}

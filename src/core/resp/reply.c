@@ -57,8 +57,16 @@ static void *add_line(const redisReadTask *task, char kind, const char *data, si
 	if (reply->truncated) {
 		return reply;
 	}
-	return rl_buffer_append(&reply->text, &kind, 1)
-		&& rl_buffer_append(&reply->text, data, length) && rl_buffer_append(&reply->text, "\n", 1) ? reply : NULL;
+	if (!rl_buffer_append(&reply->text, &kind, 1) || !rl_buffer_append(&reply->text, data, length)) {
+		return NULL;
+	}
+	/* What follows a line break would pass for further values, and for numbers that have no digit. */
+	for (size_t at = reply->text.length - length; at < reply->text.length; at++) {
+		if (reply->text.data[at] == '\n') {
+			reply->text.data[at] = ' ';
+		}
+	}
+	return rl_buffer_append(&reply->text, "\n", 1) ? reply : NULL;
 }
 
 static void *add_number_line(const redisReadTask *task, char kind, long long number)
@@ -124,8 +132,7 @@ static void *create_string(const redisReadTask *task, char *data, size_t length)
 	rl_value *value;
 
 	if (is_in_table(task)) {
-		/* What follows a line break would pass for further values, and for numbers that have no digit. */
-		return memchr(data, '\n', length) == NULL ? add_line(task, '$', data, length) : NULL;
+		return add_line(task, '$', data, length);
 	}
 	if (place(task, &value) == NULL || length > RL_REPLY_MAX_BYTES - reply->text.length) {
 		return NULL;

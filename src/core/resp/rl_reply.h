@@ -28,7 +28,7 @@ typedef enum rl_reply_type {
 	RL_REPLY_ARRAY,
 	/*
 	 * A longer or deeper array, such as CLUSTER SLOTS answers. Its text has a line for each value in it: "*2" an array
-	 * of two, ":7" a number, "$text" a text or, empty, none. A table is refused if a text has a line break.
+	 * of two, ":7" a number, "$text" a text or, empty, none. A line break in a text becomes a blank.
 	 */
 	RL_REPLY_TABLE
 } rl_reply_type;

@@ -183,6 +183,35 @@ static void the_answer_to_cluster_slots(void **state)
 	assert_route(f, 16383, 0, "1.2.3.4:4");
 }
 
+/* The blanks fill the table's first buffer of 512 bytes, so the sanitizer sees a read beyond them. */
+static void a_line_break_in_a_text_causes_no_read_beyond_the_table(void **state)
+{
+	fixture *f = *state;
+	char answer[600];
+
+	rl_masters_become_cluster(f->masters);
+	snprintf(answer, sizeof(answer), "*1\r\n*3\r\n:0\r\n:1\r\n*4\r\n$1\r\nb\r\n:2\r\n$0\r\n\r\n$490\r\n%-490s\r\n", "x\n*");
+	learn(f, answer);
+	assert_route(f, 1, 0, "b:2");
+}
+
+/* Valkey repeats any text that it was given as its zone. This one imitates a range with another master. */
+static void an_availability_zone_does_not_change_the_routes(void **state)
+{
+	static const char zone[] = "a\n*3\n:0\n:0\n*2\n$x\n:9\n";
+	fixture *f = *state;
+	char answer[300];
+
+	rl_masters_become_cluster(f->masters);
+	snprintf(answer, sizeof(answer),
+		"*2\r\n*3\r\n:0\r\n:0\r\n*4\r\n$1\r\nb\r\n:2\r\n$1\r\ni\r\n*2\r\n+availability-zone\r\n$%zu\r\n%s\r\n"
+		"*3\r\n:1\r\n:1\r\n*2\r\n$1\r\nc\r\n:3\r\n",
+		strlen(zone), zone);
+	learn(f, answer);
+	assert_route(f, 0, 0, "b:2");
+	assert_route(f, 1, 0, "c:3");
+}
+
 /* Another cluster may have its address by now: locks there would be worth nothing. */
 static void a_node_that_has_left_is_not_followed(void **state)
 {
@@ -420,6 +449,8 @@ int main(void)
 		TEST(a_redirection_makes_it_a_cluster),
 		TEST(the_slots_are_asked_for_once_a_second_after_a_change_and_otherwise_every_ten),
 		TEST(the_answer_to_cluster_slots),
+		TEST(a_line_break_in_a_text_causes_no_read_beyond_the_table),
+		TEST(an_availability_zone_does_not_change_the_routes),
 		TEST(a_node_that_has_left_is_not_followed),
 		TEST(an_answer_that_is_none_changes_nothing),
 		TEST(others_are_asked_before_a_server_that_failed),

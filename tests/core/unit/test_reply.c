@@ -320,11 +320,12 @@ static void a_deep_or_long_array_is_a_table(void **state)
 		":1\n:2\n:3\n:4\n:5\n:6\n:7\n:8\n:-9\n");
 }
 
-static void a_table_with_a_line_break_in_a_text_is_refused(void **state)
+static void a_line_break_in_a_text_adds_no_value_to_a_table(void **state)
 {
 	(void) state;
-	assert_refused("*1\r\n*1\r\n$3\r\nx\n*\r\n");
-	assert_refused("*1\r\n*1\r\n+x\n:7\r\n");
+	assert_table("*1\r\n*1\r\n$3\r\nx\n*\r\n", "*1\n$x *\n");
+	assert_table("*1\r\n*1\r\n+x\n:7\r\n", "*1\n$x :7\n");
+	assert_table("*1\r\n*2\r\n$4\r\n\n\r\n\n\r\n:7\r\n", "*2\n$ \r  \n:7\n");
 }
 
 /* RESP3's null is refused, or where hiredis knows it, is a nil like any other. */
@@ -545,7 +546,7 @@ int main(void)
 		cmocka_unit_test(what_is_no_reply_is_refused),
 		cmocka_unit_test(what_we_never_ask_for_is_refused),
 		cmocka_unit_test(a_deep_or_long_array_is_a_table),
-		cmocka_unit_test(a_table_with_a_line_break_in_a_text_is_refused),
+		cmocka_unit_test(a_line_break_in_a_text_adds_no_value_to_a_table),
 		cmocka_unit_test(the_null_of_resp3_is_no_other_value),
 		cmocka_unit_test(a_reply_has_a_limit),
 		cmocka_unit_test(a_reply_without_end_is_refused),
