@@ -9,7 +9,7 @@ final class ExitCode
 	public const OK = 0;
 	/** The answer is no: not acquired, not held by that token, doctor found a problem. */
 	public const NO = 1;
-	/** The command line cannot be used. Nothing was sent. */
+	/** The command line cannot be used. Nothing was changed. */
 	public const USAGE = 64;
 	/** Redis, or the command to run, is not to be had. */
 	public const UNAVAILABLE = 69;
@@ -31,7 +31,7 @@ final class ExitCode
 	{
 		return [
 			self::OK => 'success',
-			self::USAGE => 'the arguments or options are invalid, so nothing was sent to Redis',
+			self::USAGE => 'the arguments or options are invalid, so nothing was changed in Redis',
 			self::UNAVAILABLE => 'Redis could not be reached or returned an error',
 			self::OS => 'an operating system call failed, such as starting a process or writing the output',
 			self::UNCERTAIN => 'a command was sent to Redis, but it is not known whether it took effect',
