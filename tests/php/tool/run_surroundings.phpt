@@ -18,10 +18,10 @@ wait_until_free($scene->name, seconds: 20.0);
 check($scene->works(), 'the daemon neither keeps the lock nor ends');
 
 $scene = new Scene(Scene::run('--at-least 600') . ' sh -c "sh worker & exit 0"');
-$scene->status();
 // One that opens its gate after finish() would wait there for ever.
 $scene->worker();
 $scene->finish();
+$scene->status();
 wait_until(fn () => client()->inspect($scene->name, details: true)['minHold'], '--at-least outlasts a child');
 
 // The background process must not keep the output open.
