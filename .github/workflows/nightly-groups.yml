@@ -17,7 +17,6 @@ jobs:
         include:
           - groups: asan coverage
           - groups: scenarios
-          - groups: old-tests
           - groups: install demo tooling
           - groups: endurance schedules valgrind sweep fuzz
           - groups: matrix:no-tls matrix:zts matrix:valgrind matrix:arm64

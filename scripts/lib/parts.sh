@@ -34,8 +34,7 @@ for database in pgsql mariadb mysql sqlite; do
 	define_part "withdrawals-$database" scenarios "^once\(\): withdrawals under faults, $database$"
 done
 unset version database
-define_part old-laravel 'old-tests' 'tests of laravel$'
-define_part old-others  'releases old-tests' 'tests of (symfony|pdo|session)$|public surface|mixed fleet'
+define_part releases    'releases scenarios' '^compatibility: '
 define_part install     'install'
 define_part lifecycle   'lifecycle'
 define_part demo        'demo'

@@ -38,11 +38,6 @@ final class Version
 		return new self("$this->name on the polyfill", $this->tree, null);
 	}
 
-	public function onExtensionOf(self $other): self
-	{
-		return new self("$this->name on the extension $other->name", $this->tree, $other->extension);
-	}
-
 	public function phpOptions(): string
 	{
 		$extension = $this->extension === null ? '' : ' -d ' . escapeshellarg("extension=$this->extension");

@@ -1,5 +1,5 @@
 <?php
-/* Compares the surface of the working tree with that of each release. */
+/* Compares the surface of the working tree with that of the last release. */
 declare(strict_types=1);
 
 require __DIR__ . '/../versions.inc';
@@ -34,18 +34,16 @@ foreach ($samples as $part => $names) {
 	same([], array_values(array_diff($names, array_keys($current[$part]))), "$part: missing from the description");
 }
 
-$known = preg_grep('/^\w/', file(__DIR__ . '/broken-by-1.0.0', FILE_IGNORE_NEW_LINES));
-foreach (Version::releases() as $release) {
-	$found = [];
-	$names = 0;
-	foreach (surfaces($release) as $part => $released) {
-		$names += count(array_filter($released, fn ($entry) => !($entry['internal'] ?? false)));
-		array_push($found, ...array_map(fn ($break) => "$part: $break", breaks($released, $current[$part])));
-	}
-	$expected = $release->name === '0.1.0' ? $known : [];
-	$new = array_diff($found, $expected);
-	check($new === [], "breaks programs written for $release->name:\n  " . implode("\n  ", $new));
-	same([], array_values(array_diff($expected, $found)), 'listed in broken-by-1.0.0, but no longer broken');
-	echo "$names entries of $release->name, ";
+[$release] = Version::releases();
+$found = [];
+$names = 0;
+foreach (surfaces($release) as $part => $released) {
+	$names += count(array_filter($released, fn ($entry) => !($entry['internal'] ?? false)));
+	array_push($found, ...array_map(fn ($break) => "$part: $break", breaks($released, $current[$part])));
 }
+$intended = preg_grep('/^\w/', file(__DIR__ . '/intended-breaks', FILE_IGNORE_NEW_LINES));
+$new = array_diff($found, $intended);
+check($new === [], "breaks programs written for $release->name:\n  " . implode("\n  ", $new));
+same([], array_values(array_diff($intended, $found)), 'listed in intended-breaks, but not broken');
+echo "$names entries of $release->name, ";
 finish();

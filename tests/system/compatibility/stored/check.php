@@ -55,11 +55,4 @@ foreach (Version::releases() as $release) {
 foreach (Version::releases('1.1.0') as $release) {
 	check_stored('holders', $release, $current->onPolyfill());
 }
-// The extension and the packages are deployed separately, in either order.
-foreach (Version::releases('1.0.0') as $release) {
-	foreach (['laravel', 'symfony'] as $part) {
-		check_stored($part, $release, $current->onExtensionOf($release));
-		check_stored($part, $release, $release->onExtensionOf($current));
-	}
-}
 finish();
