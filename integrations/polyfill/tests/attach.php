@@ -6,11 +6,11 @@
  */
 declare(strict_types=1);
 
-require __DIR__ . '/../../../tests/php/include/fault_proxy.inc';
+require __DIR__ . '/proxy.inc';
 
 $server = RedisServer::start();
 $direct = $server->client(prefix(), timeout: 10.0);
-$proxy = FaultProxy::before($server);
+$proxy = polyfill_proxy($server);
 $first = $direct->lock('job', 600.0);
 $first->acquire();
 

@@ -92,7 +92,7 @@ final class History
 			$this->finish();
 			if ($words[0] === 'EVAL' || $words[0] === 'EVALSHA') {
 				$name = $this->scripts[$words[0] === 'EVAL' ? sha1($words[1]) : $words[1]] ?? 'unknown';
-				$this->run = $runs[] = new Run((float) $line, $name, $words[3], array_slice($words, 3 + (int) $words[2]));
+				$this->run = $runs[] = new Run((float) $line, $name, $words[3], arguments_of(['words' => $words]));
 			} elseif ($words[0] === 'DEL') {
 				foreach (array_slice($words, 1) as $key) {
 					unset($this->held[$key]);

@@ -25,6 +25,7 @@
  *     truncate keep:     the server sees the first bytes of it, and the end of the connection
  *     swallow            from now on the connection leads nowhere, and nobody is told
  *     answer bytes:      the server never sees it; the client gets these bytes
+ *     run script:        the server runs this Lua instead, so that the polyfill also believes the answer
  * with a reply (named by the command it answers; $contains means the words of the command, one a line):
  *     hold, delay, swallow as above
  *     cut                the reply is lost with the connection: the server has done it, and the client does not know
@@ -41,10 +42,17 @@ declare(strict_types=1);
 
 require_once __DIR__ . '/process.inc';
 
-/** The arguments of a script in the log of a proxy, behind its keys. @return list<string> */
+/** The arguments of a script in the log of a proxy, behind its keys and without the polyfill's nonce. @return list<string> */
 function arguments_of(array $entry): array
 {
-	return array_slice($entry['words'], 3 + (int) $entry['words'][2]);
+	return array_slice($entry['words'], 3 + (int) $entry['words'][2], on_polyfill() ? -1 : null);
+}
+
+/** Sends a script's command again, and returns what the script has returned. */
+function replay(RespConnection $redis, array $words): mixed
+{
+	$reply = $redis->must(...$words);
+	return on_polyfill() ? RedisLock\Polyfill\Envelope::open($reply, (int) end($words)) : $reply;
 }
 
 /** How many descriptors this process has open. */
@@ -169,6 +177,12 @@ final class FaultProxy
 		$this->forget();
 	}
 
+	/** Names a script that this process does not send itself. */
+	public function nameScript(string $hash, string $name): void
+	{
+		$this->ask('name', hash: $hash, name: $name);
+	}
+
 	public function dsn(string $query = ''): string
 	{
 		return "unix://$this->socket" . ($query === '' ? '' : "?$query");
@@ -203,6 +217,9 @@ final class FaultProxy
 	{
 		if (isset($with['bytes'])) {
 			$with['bytes'] = base64_encode($with['bytes']);
+		}
+		if (isset($with['script']) && on_polyfill()) {
+			$with['script'] = RedisLock\Polyfill\Envelope::around($with['script']);
 		}
 		$caller = debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, 2)[1];
 		$with['source'] = "$where $on, $do, " . basename($caller['file'] ?? '') . ':' . ($caller['line'] ?? '');

@@ -318,6 +318,9 @@ final class Proxy
 			case 'learn':
 				$this->learning = $order['name'];
 				break;
+			case 'name':
+				$this->scripts[$order['hash']] = $order['name'];
+				break;
 			case 'scripts':
 				$answer = $this->scripts;
 				break;
@@ -659,6 +662,12 @@ final class Proxy
 				$link->unanswered[] = $command;
 				// If the server is gone, the next look at it will tell.
 				$this->write($link->server, $command->bytes);
+				return true;
+			case 'run':
+				$link->unanswered[] = $command;
+				$words = ['EVAL', $command->with['script'], ...array_slice($command->words, 2)];
+				$strings = array_map(fn (string $word) => '$' . strlen($word) . "\r\n$word\r\n", $words);
+				$this->write($link->server, '*' . count($words) . "\r\n" . implode($strings));
 				return true;
 			case 'answer':
 				$this->give($link, $command->with['bytes']);

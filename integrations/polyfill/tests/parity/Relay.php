@@ -33,7 +33,10 @@ final class Relay
 	) {
 		$this->listener = stream_socket_server($this->dsn = "unix://$socket");
 		$texts = require __DIR__ . '/../../src/scripts.php';
-		$this->scripts = array_flip(array_map(fn (string $text) => $redis->must('SCRIPT', 'LOAD', $text), $texts));
+		require_once __DIR__ . '/../../src/Envelope.php';
+		$load = fn (string $text) => $redis->must('SCRIPT', 'LOAD', $text);
+		$wrapped = array_map(\RedisLock\Polyfill\Envelope::around(...), $texts);
+		$this->scripts = array_flip(array_map($load, $texts)) + array_flip(array_map($load, $wrapped));
 	}
 
 	/** Serves the worker until it has answered, and Redis has also run the commands that the worker did not await. */
