@@ -14,7 +14,7 @@ $suspendForever = static function (): void {
 $fibers = [];
 for ($i = 0; $i < (int) $holders; $i++) {
 	$lock = $client->lock("job:$i", 3600.0, renewFor: 7200.0);
-	$fibers[$i] = new Fiber(static fn () => $lock->synchronized($suspendForever));
+	$fibers[$i] = new Fiber(static fn () => $lock->synchronized($suspendForever, grace: 0.0));
 	$fibers[$i]->start();
 }
 

@@ -63,7 +63,8 @@ function wait_for_names(RedisLock\Client $client, int $names, float $wait, Closu
 		EventLoop::queue(static function () use ($client, $i, $wait, &$longest): void {
 			$began = hrtime(true);
 			try {
-				$client->lock("name $i")->acquire($wait);
+				$lock = $client->lock("name $i");
+				$lock->acquire($wait);
 			} catch (RedisLock\FailureException) {
 				// Expected while Redis hangs.
 			}

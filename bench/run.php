@@ -235,7 +235,7 @@ function measure_cycle(): void
 	$redis = $server->connect();
 	$before = (int) $redis->info('memory')['used_memory'];
 	for ($i = 0; $i < 10_000; $i++) {
-		$server->client('names:')->lock("job-$i")->acquire();
+		acquire_briefly($server->client('names:')->lock("job-$i"));
 	}
 	wait_until(static fn () => $redis->must('EXISTS', 'names:job-9999') === 0, 'the last one is free');
 	printf("\nAfter its release, a lock still uses %d bytes of Redis memory.\n", ((int) $redis->info('memory')['used_memory'] - $before) / 10_000);

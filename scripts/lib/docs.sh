@@ -42,7 +42,7 @@ run_docs() {
 # find_unchecked_acquire PHP-OPTION...: if run.php missed which locks a block takes, it would silently test less.
 find_unchecked_acquire() {
 	local name="docs: an unchecked acquire() is found" result
-	printf '%s\n' '~~~php' '(new RedisLock("unchecked"))->acquire();' '~~~' >"$work/unchecked.md"
+	printf '%s\n' '~~~php' '$lock = new RedisLock("unchecked");' '$lock->acquire();' '~~~' >"$work/unchecked.md"
 	result=$("$(php_binary)" -n "$root/tests/system/docs/run.php" "$TEST_REDIS_SOCKET" '' "$work/unchecked.md" -- "$@")
 	if [[ $result == *'it goes on without the lock'* ]]; then pass "$name"; else fail "$name" "$result"; fi
 }

@@ -44,7 +44,7 @@ final class InterruptionMessageTest extends ApplicationTestCase
 				array_map(static fn (string $dsn) => unlink(substr(strtok($dsn, '?'), strlen('unix://'))), $dsns);
 				array_map(static fn (RedisServer $server) => $server->kill(), $servers);
 				$this->until(static fn () => false);
-			});
+			}, grace: 0.0);
 			$this->fail('it was not interrupted');
 		} catch (LostException $lost) {
 			$this->assertTrue($holder->wasInterrupted());

@@ -136,7 +136,7 @@ final class SwallowedLossTest extends TestCase
 			$this->note('first half');
 			Redis::shared()->client()->forceRelease('interrupted');
 			Eventually::true('the interruption comes', fn () => false);
-		})));
+		}), grace: 0.0));
 		$this->assertTrue($mutex->wasInterrupted());
 		$this->assertCommitted([]);
 	}

@@ -10,7 +10,7 @@ require __DIR__ . '/../include/shared.inc';
 
 $server = RedisServer::start();
 $client = $server->client();
-$client->lock('warm')->acquire();   // now the scripts are known, and each call is one EVALSHA
+acquire_briefly($client->lock('warm'));   // now the scripts are known, and each call is one EVALSHA
 $client->renew('warm', 'x', 1.0);
 $monitor = $server->connect();
 $monitor->must('MONITOR');

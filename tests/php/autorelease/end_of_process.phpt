@@ -60,7 +60,7 @@ foreach ($ends as $what => [$code, $status]) {
 $ended = run_php('$lock = client()->lock("job", 0.5); $lock->acquire(); exec("kill -KILL " . getmypid());');
 same(128 + 9, $ended['status'], 'killed');
 wait_until_free('job');
-check(client()->lock('job')->acquire() > 0, 'the lease ended, and the lock can be taken');
+check(acquire_briefly(client()->lock('job')) > 0, 'the lease ended, and the lock can be taken');
 done();
 ?>
 --EXPECTREGEX--

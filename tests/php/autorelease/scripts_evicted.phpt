@@ -58,7 +58,7 @@ $proxies = array_map(FaultProxy::before(...), $nodes);
 $quorum = new RedisLock\Client(array_map(fn (FaultProxy $proxy) => $proxy->dsn(), $proxies), prefix(), timeout: 30.0);
 $quorum->initializeQuorum();
 $copies = fn () => array_map(fn (RedisServer $node) => $node->connect()->must('EXISTS', lock_key('job')), $nodes);
-$quorum->lock('job', 60.0)->acquire();
+acquire_briefly($quorum->lock('job', 60.0));
 $lock = $quorum->lock('job', 60.0);
 // The third node still owes its answer to the acquire when the release is written.
 array_map(fn (FaultProxy $proxy) => $proxy->waitQuiet(), $proxies);

@@ -20,7 +20,7 @@ $begin = hrtime(true);
 $locks = [];
 between(0.0, 20.0, (hrtime(true) - $begin) / 1e9, 'twenty destructors without a server');
 $server->boot();
-check($client->lock('job 0')->acquire() > 0, 'the server is back, and everything works again');
+check(acquire_briefly($client->lock('job 0')) > 0, 'the server is back, and everything works again');
 
 $worker = new Worker(<<<'PHP'
 	$client = new RedisLock\Client($argument, 'test:', 0.5, 0.5, 0.2);

@@ -25,7 +25,7 @@ foreach ($hooks as $name => $call) {
 		$finished = true;
 		return '';
 	};
-	stops(fn () => $lock->guard(fn () => [$call($hook), idle(15000)]));
+	stops(fn () => $lock->guard(fn () => [$call($hook), idle(15000)], grace: 0.0));
 	set_error_handler(null);
 	if (ob_get_level() > 0) {
 		ob_end_clean();
@@ -40,12 +40,12 @@ $callers = [
 	'reflection' => fn () => (new ReflectionFunction($work))->invoke(),
 	'__invoke' => fn () => $work->__invoke(),
 	'yield from' => fn () => iterator_to_array((fn () => yield from $generator())()),
-	'another lock' => fn () => client()->lock('other', 60.0)->synchronized($work),
+	'another lock' => fn () => client()->lock('other', 60.0)->synchronized($work, grace: 0.0),
 	'eval' => fn () => eval('$GLOBALS["work"]();'),
 ];
 foreach ($callers as $name => $job) {
 	$lock = hold();
-	same([true, true], [stops(fn () => $lock->guard($job)), $lock->wasInterrupted()], $name);
+	same([true, true], [stops(fn () => $lock->guard($job, grace: 0.0)), $lock->wasInterrupted()], $name);
 }
 done();
 --EXPECT--

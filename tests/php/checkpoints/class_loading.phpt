@@ -31,7 +31,7 @@ $cases = [
 $loadsFirst = function (string $code, string $class) {
 	global $lock;
 	$lock = hold();
-	throws(LostException::class, fn () => $lock->guard(fn () => [eval($code), idle(15000)]), $class, 'has been lost');
+	throws(LostException::class, fn () => $lock->guard(fn () => [eval($code), idle(15000)], grace: 0.0), $class, 'has been lost');
 	same(true, class_exists($class, false), "$class was loaded first");
 };
 array_walk($cases, $loadsFirst);

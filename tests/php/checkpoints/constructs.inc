@@ -140,7 +140,7 @@ function compute_and_lose(int $rounds): array
 		};
 		for ($round = 0; $round < $rounds; $round++) {
 			$lock = $client->lock(uniqid('job', true), 0.03, renewFor: 600.0);
-			if (!stops(fn () => $lock->synchronized($job, 30.0))) {
+			if (!stops(fn () => $lock->synchronized($job, 30.0, grace: 0.0))) {
 				$seen['not stopped'][] = $name;
 			}
 			$seen['interrupted'] += (int) $lock->wasInterrupted();

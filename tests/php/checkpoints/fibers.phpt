@@ -16,7 +16,7 @@ require __DIR__ . '/lost.inc';
 function run_in_fiber(Closure $job): bool
 {
 	$lock = hold();
-	$fiber = new Fiber(fn () => stops(fn () => $lock->guard($job)));
+	$fiber = new Fiber(fn () => stops(fn () => $lock->guard($job, grace: 0.0)));
 	for ($fiber->start(); !$fiber->isTerminated();) {
 		$fiber->resume();
 	}

@@ -34,11 +34,11 @@ foreach (KINDS as $kind) {
 	same(['while held' => [false, false], 'another fiber' => false, 'clean-up' => [true, false]], $log, $kind);
 	same([false, false], [$lock->wasInterrupted(), stops($lock->checkpoint(...))], "$kind: after the callback");
 	same(false, $lock->synchronized(fn () => stops($lock->assertHeld(...)), 30.0, INF), "$kind: the next job");
-	throws(RedisLock\RedisLockError::class, fn () => $lock->guard($job), "$kind: guard() after synchronized()");
+	throws(RedisLock\RedisLockError::class, fn () => $lock->guard($job, grace: 0.0), "$kind: guard() after synchronized()");
 
 	$released = fn () => [$lock->release(), stops($lock->checkpoint(...)), stops($lock->assertHeld(...))];
-	same([true, false, true], $lock->synchronized($released, 30.0), "$kind: released by the job");
-	throws(RedisLock\RedisLockError::class, fn () => $lock->guard($job), "$kind: guard() without the lock");
+	same([true, false, true], $lock->synchronized($released, 30.0, grace: 0.0), "$kind: released by the job");
+	throws(RedisLock\RedisLockError::class, fn () => $lock->guard($job, grace: 0.0), "$kind: guard() without the lock");
 	foreach ([-1.0, NAN, -INF, 86401.0] as $grace) {
 		throws(ValueError::class, fn () => $lock->synchronized($job, grace: $grace), "$kind: grace", '$grace', 'INF');
 	}

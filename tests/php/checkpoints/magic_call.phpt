@@ -25,7 +25,7 @@ $job = function () use ($proxy, $alive) {
 		$proxy->method($argument);
 	}
 };
-$round = fn () => stops(fn () => client()->lock('job', 0.2, renewFor: 600.0)->synchronized($job, 30.0));
+$round = fn () => stops(fn () => client()->lock('job', 0.2, renewFor: 600.0)->synchronized($job, 30.0, grace: 0.0));
 same(array_fill(0, 30, true), array_map($round, range(1, 30)), 'every job was stopped');
 same(0, count($alive), 'no argument outlives its job');
 done();

@@ -25,15 +25,15 @@ foreach ($clients as $i => $client) {
 }
 same(1, $connections(), 'fifty clients with the same server share one connection');
 $locks = [];
-check((new RedisLock\Client($server->tcpDsn(), 'x'))->lock('job', 60.0)->acquire() > 0, 'another way to the server');
+check(acquire_briefly((new RedisLock\Client($server->tcpDsn(), 'x'))->lock('job', 60.0)) > 0, 'another way to the server');
 same(2, $connections(), 'is another connection');
-check((new RedisLock\Client($server->dsn('', 'db=1'), 'x'))->lock('job', 60.0)->acquire() > 0, 'another database');
+check(acquire_briefly((new RedisLock\Client($server->dsn('', 'db=1'), 'x'))->lock('job', 60.0)) > 0, 'another database');
 same(3, $connections(), 'is another connection');
 
 // The default client is one per request.
 set_setting('servers', $server->dsn('', 'db=2'));
 for ($i = 0; $i < 50; $i++) {
-	check((new RedisLock("default $i", 60.0))->acquire() > 0, "the default client, lock $i");
+	check(acquire_briefly(new RedisLock("default $i", 60.0)) > 0, "the default client, lock $i");
 }
 same(4, $connections(), 'locks without a client share one connection');
 

@@ -40,7 +40,7 @@ check((new RedisLock\Client(" redis://127.0.0.1:$port ", 'test:'))->inspect('job
 // A password without a user.
 $redis->must('CONFIG', 'SET', 'requirepass', $odd);
 foreach (["redis://:" . rawurlencode($odd) . "@127.0.0.1:$port", 'unix://:' . rawurlencode($odd) . "@$socket"] as $dsn) {
-	check((new RedisLock\Client($dsn, 'test:'))->lock('job', 60.0)->acquire() > 0, 'a password without a user');
+	check(acquire_briefly((new RedisLock\Client($dsn, 'test:'))->lock('job', 60.0)) > 0, 'a password without a user');
 }
 throws(RedisLock\ServerException::class, fn () => (new RedisLock\Client("redis://127.0.0.1:$port/99"))->lock('job')->acquire(), 'a database that does not exist');
 done();

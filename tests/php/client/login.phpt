@@ -50,7 +50,7 @@ same(on_polyfill() ? 3 : 2, $asked, 'not for a server that is not there');
 // What: user and password. Another user needs another DSN.
 $allow('other', 'third');
 $password = ['other', 'third'];
-check($client($login, 'label')->lock('job')->acquire() > 0, 'user and password');
+check(acquire_briefly($client($login, 'label')->lock('job')) > 0, 'user and password');
 same(['app', 'other'], $who(), 'that user logs in');
 $disconnect('other');
 
@@ -126,7 +126,7 @@ if (!on_polyfill()) {
 // It suspends its fiber, and others go on.
 $password = fn () => Fiber::suspend() ?? 'second';
 $disconnect();
-$fiber = new Fiber(fn () => $client($login)->lock('fiber')->acquire());
+$fiber = new Fiber(fn () => acquire_briefly($client($login)->lock('fiber')));
 $fiber->start();
 check($client(fn () => 'second')->lock('job')->synchronized(fn () => true), 'another login meanwhile');
 $fiber->resume();

@@ -9,7 +9,7 @@ redislock
 require __DIR__ . '/../include/cluster.inc';
 require __DIR__ . '/../include/sentinel.inc';
 
-$acquire = fn (string|array $dsn, float $wait = 0.0) => (new RedisLock\Client($dsn, prefix()))->lock('job')->acquire($wait);
+$acquire = fn (string|array $dsn, float $wait = 0.0) => acquire_briefly((new RedisLock\Client($dsn, prefix()))->lock('job'), $wait);
 $says = fn (string $part, string|array $dsn) => throws(RedisLock\FailureException::class, fn () => $acquire($dsn, 60.0), $part, $part);
 
 $server = RedisServer::start(tcp: true);

@@ -113,7 +113,7 @@ $serveTable($addresses[1]);
 
 $redis = $cluster->nodes[1]->connect();
 $redis->must('SET', lock_key($names[1]), 'another');
-$wait = 'tell((new RedisLock\Client($argument[0], prefix()))->lock($argument[1])->acquire(600.0));';
+$wait = 'tell(acquire_briefly((new RedisLock\Client($argument[0], prefix()))->lock($argument[1]), 600.0));';
 $waiter = new Worker($wait, [$dsn, $names[1]]);
 wait_until(fn () => $redis->info('clients')['blocked_clients'] === '1', 'the waiter is in the queue');
 $old = $addresses;

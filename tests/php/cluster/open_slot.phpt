@@ -37,7 +37,7 @@ $cluster->moveSlot($key, before: function (RedisServer $source, RedisServer $tar
 	// The source of Redis 6 answers ASK, and the target refuses.
 	$refuser = redis_is_before('7.0') ? $target : $source;
 	$before = $refused($refuser, 'TRYAGAIN');
-	$acquirer = new Worker('tell((new RedisLock\Client($argument, prefix()))->lock("{batch}free")->acquire());', $cluster->dsn());
+	$acquirer = new Worker('tell(acquire_briefly((new RedisLock\Client($argument, prefix()))->lock("{batch}free")));', $cluster->dsn());
 	wait_until(fn () => $refused($refuser, 'TRYAGAIN') > $before, 'the acquirer is told to try again');
 });
 check($acquirer->hear() > 0, 'an acquirer without a wait gets the lock when the slot has moved');
@@ -61,7 +61,7 @@ $worker = new Worker(<<<'PHP'
 	tell($lock->acquire());
 	hear();
 	tell($lock->release(confirm: false));
-	tell($client->lock('busy')->acquire(60.0));
+	tell(acquire_briefly($client->lock('busy'), 60.0));
 	PHP, [$cluster->dsn(), $names[0]]);
 $worker->hear();
 $cluster->moveSlot($key);

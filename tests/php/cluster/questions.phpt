@@ -58,7 +58,7 @@ $processes = (int) (getenv('TEST_PROCESSES') ?: 20);
 $first->kill();
 $cluster->waitReplaced($first, lock_key($cluster->nameOn($second)));
 $forget();
-$workers = Worker::many($processes, 'ready(); tell((new RedisLock\Client($argument, prefix()))->lock("job " . getmypid())->acquire(10.0));', $cluster->seededDsn());
+$workers = Worker::many($processes, 'ready(); tell(acquire_briefly((new RedisLock\Client($argument, prefix()))->lock("job " . getmypid()), 10.0));', $cluster->seededDsn());
 $begun = hrtime(true);
 start_together($workers);
 $got = array_filter(array_map(fn (Worker $worker) => $worker->hear() > 0, $workers));

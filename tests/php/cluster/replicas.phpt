@@ -47,7 +47,7 @@ $master->signal('CONT');
 $worker->end();
 
 // One that hangs for a moment is waited for.
-$worker = new Worker('tell((new RedisLock\Client($argument, prefix()))->lock("third", 60.0)->acquire(20.0));', $master->tcpDsn(path: '?replicas=1'));
+$worker = new Worker('tell(acquire_briefly((new RedisLock\Client($argument, prefix()))->lock("third", 60.0), 20.0));', $master->tcpDsn(path: '?replicas=1'));
 wait_until(fn () => $master->connect()->must('EXISTS', lock_key('third')) === 1, 'the master has the lock');
 $replica->signal('CONT');
 check($worker->hear() > 0, 'acquired as soon as the replica has it');

@@ -15,10 +15,10 @@ $key = lock_key('{batch}');
 $wait = <<<'PHP'
 	$client = new RedisLock\Client($argument[0], prefix(), timeout: 0.5);
 	tell(match ($argument[1]) {
-		'lock' => $client->lock('{batch}chosen')->acquire(60.0),
-		'reader' => $client->lock('{batch}shared')->acquireRead(60.0),
-		'permit' => $client->semaphore('{batch}permits', 3)->acquire(60.0),
-		'set' => $client->locks(['{batch}a', '{batch}b'])->acquire(60.0),
+		'lock' => acquire_briefly($client->lock('{batch}chosen'), 60.0),
+		'reader' => (fn ($reader) => $reader->acquireRead(60.0))($client->lock('{batch}shared')),
+		'permit' => acquire_briefly($client->semaphore('{batch}permits', 3), 60.0),
+		'set' => acquire_briefly($client->locks(['{batch}a', '{batch}b']), 60.0),
 	} !== null);
 	PHP;
 foreach (['before', 'after'] as $phase) {

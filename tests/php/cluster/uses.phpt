@@ -18,7 +18,7 @@ $seeds = "seed=127.0.0.1:{$cluster->nodes[1]->port}&seed=127.0.0.1:{$cluster->no
 check_uses($cluster->dsn(query: $seeds), '{user:7}:mail', $cluster->connect(...));
 
 $client = $cluster->client();
-check($client->lock('a{b')->acquire() > 0, 'a name with only an opening brace has one slot');
+check(acquire_briefly($client->lock('a{b')) > 0, 'a name with only an opening brace has one slot');
 $calls = function () use ($cluster): array {
 	$all = array_map(fn (RedisServer $node) => $node->connect()->calls(), $cluster->nodes);
 	$tables = array_sum([...array_column($all, 'cluster|slots'), ...array_column($all, 'cluster')]);

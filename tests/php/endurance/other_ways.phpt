@@ -16,7 +16,7 @@ $pages = fn (): int => (int) explode(' ', file_get_contents('/proc/self/statm'))
 $held = client()->lock('held', 3600.0);
 $held->acquire();
 $ways = [
-	'destructor' => fn () => client()->lock('a', 30.0)->acquire(),
+	'destructor' => fn () => acquire_briefly(client()->lock('a', 30.0)),
 	'contention' => fn () => client()->lock('held')->acquire(),
 	'renew' => fn () => $held->renew(),
 	'synchronized' => fn () => client()->lock('b')->synchronized(fn () => 'x'),

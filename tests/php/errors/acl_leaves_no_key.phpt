@@ -29,7 +29,7 @@ foreach ($denied as $i => $commands) {
 	$steps = [
 		'lock' => fn () => $client->lock('a', label: 'label')->synchronized(fn (int $fence, $lock) => $lock->renew()),
 		'hold' => fn () => $client->lock('b')->synchronized(fn () => null, minHold: 30.0),
-		'set' => fn () => $client->locks(['c', 'd'])->acquire(),
+		'set' => fn () => acquire_briefly($client->locks(['c', 'd'])),
 		'read' => fn () => $client->lock('e')->synchronizedRead(fn (int $fence, $lock) => $lock->upgrade()),
 		'downgrade' => fn () => $client->lock('f')->synchronized(fn (int $fence, $lock) => $lock->downgrade()),
 		'semaphore' => fn () => $client->semaphore('g', 3, weight: 2)->synchronized(fn () => null, minHold: 30.0),

@@ -44,7 +44,7 @@ same(true, $client->forceRelease('held'), 'forceRelease() works');
 same(0, $redis->must('EXISTS', lock_key('held')), 'and the lock is free');
 
 $redis->must('CONFIG', 'SET', 'maxmemory', '0');
-check($client->lock('free')->acquire() > 0, 'with memory everything works again');
+check(acquire_briefly($client->lock('free')) > 0, 'with memory everything works again');
 done();
 ?>
 --EXPECT--

@@ -52,7 +52,7 @@ $all = function (RedisLock\Client $client) use ($redis, $server): array {
 			$held = $direct->semaphore('job', 2, 60.0, 2);
 			$held->acquire();
 			return $client->semaphore('job', 2)->acquire(0.05) === null && $held->release()
-				&& $client->semaphore('job', 2, 60.0)->acquire(10.0) > 0;
+				&& acquire_briefly($client->semaphore('job', 2, 60.0), 10.0) > 0;
 		},
 		'inspect' => fn () => $client->inspect('job')['held'] === false,
 		'forceRelease' => fn () => $direct->lock('job', 60.0, false)->acquire() && $client->forceRelease('job'),

@@ -37,7 +37,7 @@ for ($i = 1; $i <= 12; $i++) {
 }
 lasts(0.0, 12 * 0.2 + SLACK, (hrtime(true) - $begin) / 1e9, 'each of them within its budget');
 $server = RedisServer::start(tcp: true);
-check((new RedisLock\Client($server->tcpDsn()))->lock('job')->acquire() > 0, 'an address needs no name server');
+check(acquire_briefly((new RedisLock\Client($server->tcpDsn()))->lock('job')) > 0, 'an address needs no name server');
 done();
 ?>
 --EXPECT--

@@ -58,7 +58,7 @@ for ($last = $second, $i = 0; $i < 5; $i++) {
 // A lease that begins now ends on time by this clock.
 $short = $client->lock('short', 0.5);
 $short->acquire(10.0);
-check($client->lock('short')->acquire(60.0) > 0, 'back: a lease that begins now ends');
+check(acquire_briefly($client->lock('short'), 60.0) > 0, 'back: a lease that begins now ends');
 
 // And forward again, to an hour ahead.
 $lock = $client->lock('job', 600.0);

@@ -26,7 +26,7 @@ foreach ($ways as $name => $release) {
 	($lock = $client->lock($name, 600.0))->acquire();
 	$old = array_column($proxy->log(), 'link');
 	// An answer that nobody has read does not make the connection any younger.
-	$client->lock('other')->acquire();
+	acquire_briefly($client->lock('other'));
 	$proxy->waitQuiet();
 	$old = [...$old, ...array_column($proxy->log(), 'link')];
 	usleep(150_000);

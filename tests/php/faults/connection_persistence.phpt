@@ -59,7 +59,7 @@ wait_until(fn () => $ids() === $first, 'its connection is closed');
 foreach ([1, 0] as $persistent) {
 	same('true', $get("fatal $persistent", ['persistent' => $persistent, 'fatal' => 1]), "persistent $persistent: a request that ends with a fatal error");
 	wait_until_free("fatal $persistent", $redis);
-	check($server->client(prefix())->lock("fatal $persistent")->acquire() > 0, "persistent $persistent: its lock is free at once");
+	check(acquire_briefly($server->client(prefix())->lock("fatal $persistent")) > 0, "persistent $persistent: its lock is free at once");
 	same('true', $get("after $persistent", ['persistent' => $persistent]), "persistent $persistent: the next request is served");
 	wait_until_free("after $persistent", $redis);
 }

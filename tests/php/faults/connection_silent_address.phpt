@@ -31,7 +31,7 @@ $server = RedisServer::start(['bind' => '127.0.0.3'], tcp: true);
 
 foreach (['two.test', 'many.test'] as $host) {
 	$client = new RedisLock\Client("redis://$host:$server->port", prefix(), connectTimeout: 5.0, timeout: 5.0);
-	check($client->lock($host)->acquire() > 0, "$host: the address that answers is found");
+	check(acquire_briefly($client->lock($host)) > 0, "$host: the address that answers is found");
 	require_dropped_packets();
 	wait_until(fn () => !str_contains((string) shell_exec('cat /proc/net/tcp'), ' 02 '), "$host: nothing is left of the others");
 }

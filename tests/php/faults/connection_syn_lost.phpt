@@ -42,7 +42,7 @@ $cases = [
 foreach ($cases as $name => $dsn) {
 	$fence = despite_timeouts(function () use ($name, $dsn): ?int {
 		lose_first_syn();
-		return (new RedisLock\Client($dsn, prefix()))->lock($name . hrtime(true))->acquire();
+		return acquire_briefly((new RedisLock\Client($dsn, prefix()))->lock($name . hrtime(true)));
 	});
 	check($fence > 0, "$name: the lock is acquired");
 	require_dropped_packets();

@@ -110,7 +110,7 @@ try {
 }
 same(['as planned', null], [$seen?->getMessage(), $seen?->getPrevious()], 'the exception comes through as it was');
 wait_until_free('unwound', $redis);
-check($client->lock('unwound')->acquire() > 0, 'and the lock was given back on its way');
+check(acquire_briefly($client->lock('unwound')) > 0, 'and the lock was given back on its way');
 done();
 ?>
 --EXPECTREGEX--

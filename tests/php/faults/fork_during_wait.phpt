@@ -45,7 +45,7 @@ $code = <<<'PHP'
 				ini_set('display_errors', '0');
 				throw new Exception('as planned');
 			case 'uses the client':
-				$fence = $client->lock('other', 600.0)->acquire(60.0);
+				$fence = acquire_briefly($client->lock('other', 600.0), 60.0);
 				exit($fence > 0 ? 0 : 1);
 			case 'uses the object':
 				try {

@@ -47,7 +47,7 @@ foreach ($ends as $how => $code) {
 	$proxy->waitAnswered('acquire', 2);
 	$proxy->waitQuiet();
 	same(null, $redis->must('GET', lock_key($how)), "$how: nothing stays locked");
-	check($server->client(prefix())->lock($how)->acquire() > 0, "$how: it can be had at once");
+	check(acquire_briefly($server->client(prefix())->lock($how)) > 0, "$how: it can be had at once");
 }
 
 // The polyfill runs no handler while it waits for an answer.

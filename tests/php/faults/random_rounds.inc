@@ -230,7 +230,7 @@ wait_until(fn () => $left() === [], 'after the leases no key is left but fences'
 $read();
 // After the leases each name can be had at once, and has no other owner than this one.
 for ($i = 0; $i < NAMES; $i++) {
-	$is($direct->lock("job $i")->acquire() > $largest[$i], "job $i cannot be had");
+	$is(acquire_briefly($direct->lock("job $i")) > $largest[$i], "job $i cannot be had");
 }
 
 same([], $wrong, 'no answer was wrong');

@@ -25,7 +25,7 @@ $code = <<<'PHP'
 		$kill ? posix_kill(getmypid(), SIGKILL) : exit(12);
 	});
 	pcntl_alarm(1);
-	tell($client->lock('job', 600.0)->acquire(600.0));
+	tell(acquire_briefly($client->lock('job', 600.0), 600.0));
 	PHP;
 foreach (['exit' => false, 'kill' => true] as $how => $kill) {
 	$begin = hrtime(true);
@@ -44,7 +44,7 @@ foreach (['exit' => false, 'kill' => true] as $how => $kill) {
 // Nobody is in the queue any more: the lock is free as soon as it is given back, but for a reservation.
 wait_until(fn () => $redis->info('clients')['blocked_clients'] === '0', 'nobody waits');
 same(true, $holder->release(), 'given back');
-check($server->client(prefix())->lock('job')->acquire(10.0) > 0, 'and to be had');
+check(acquire_briefly($server->client(prefix())->lock('job'), 10.0) > 0, 'and to be had');
 done();
 ?>
 --EXPECT--

@@ -51,7 +51,7 @@ foreach ($stalls as $stall => [$begin, $end]) {
 		same(12, $timeouts, "$what: each call ends with a timeout");
 		between(1, 3, $most, "$what: connections");
 		$end();
-		check($patient->lock("$what: first", 600.0)->acquire() > 0, "$what: the first call succeeds");
+		check(acquire_briefly($patient->lock("$what: first", 600.0)) > 0, "$what: the first call succeeds");
 		if ($stall === 'SIGSTOP' && $how === 'TCP with a login') {
 			// The server answered no login, so nothing was sent.
 			$patient->release("$what: explicit", 'owner');
@@ -74,7 +74,7 @@ for ($round = 0; $round < 4; $round++) {
 	$proxy->clear();
 	$held = null;
 	wait_until_free("held $round", $redis);
-	check($patient->lock("next $round")->acquire(token: 'owner') > 0, 'a call without a repeat succeeds');
+	check(acquire_briefly($patient->lock("next $round"), token: 'owner') > 0, 'a call without a repeat succeeds');
 	between(1, 4, open_descriptors() - $before, 'dead connections do not add up');
 }
 done();

@@ -20,7 +20,7 @@ on_loop(function () use ($server) {
 	$tasks = [waiter($lock()), waiter($lock())];
 
 	$outer = $client->lock('outer', 6.0, renewFor: LEASE);
-	$nested = new Task(fn () => $outer->synchronized(fn () => $lock()->acquire(LEASE)));
+	$nested = new Task(fn () => $outer->synchronized(fn () => $lock()->acquire(LEASE), grace: 0.0));
 	$client->forceRelease('outer');
 	$lost = throws(RedisLock\LostException::class, $nested->join(...), 'a fiber in line is interrupted');
 	throws(RedisLock\LostException::class, fn () => throw $lost->getPrevious(), 'for its own lock', 'outer');

@@ -16,7 +16,7 @@ on_loop(function () use ($server) {
 	$before = open_descriptors();
 	$server->signal('STOP');
 	$patient = array_map(fn (int $i) => new Task(function () use ($client, $i) {
-		return $client->lock("patient $i", LEASE)->acquire(WAIT) > 0;
+		return acquire_briefly($client->lock("patient $i", LEASE), WAIT) > 0;
 	}), range(1, 20));
 	$failures = join_all(array_map(fn (int $i) => new Task(function () use ($client, $i) {
 		$lock = $client->lock("hasty $i", LEASE);

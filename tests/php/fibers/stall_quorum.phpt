@@ -14,7 +14,7 @@ $quorum = Quorum::start(3);
 on_loop(function () use ($quorum) {
 	$client = $quorum->client(connectTimeout: 0.2, timeout: 0.2, retryFor: WAIT);
 	$quorum->stop(0, 1, 2);
-	$patient = new Task(fn () => $client->lock('patient', 100.0)->acquire(WAIT));
+	$patient = new Task(fn () => acquire_briefly($client->lock('patient', 100.0), WAIT));
 	$messages = [];
 	// Unlike tasks, these all start in one turn of the loop.
 	foreach (range(1, 30) as $i) {

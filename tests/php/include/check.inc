@@ -106,6 +106,12 @@ function wait_until(callable $condition, string $what, float $seconds = 30.0, fl
 	}
 }
 
+/** Acquires with an object that nobody else keeps, so the lock is released automatically as soon as this returns. */
+function acquire_briefly(object $lock, mixed ...$arguments): int|array|null
+{
+	return $lock->acquire(...$arguments);
+}
+
 /** For the setup of a test whose client has a short timeout, which a healthy server can miss on a busy machine. */
 function despite_timeouts(callable $call): mixed
 {

@@ -74,7 +74,7 @@ foreach ($loops as $number => $loop) {
 		$missed[] = $loop;
 	};
 	try {
-		client()->lock("job $number", 0.03, renewFor: 3600.0)->synchronized($run, wait: 30.0);
+		client()->lock("job $number", 0.03, renewFor: 3600.0)->synchronized($run, wait: 30.0, grace: 0.0);
 	} catch (RedisLock\LostException) {
 	}
 	unset($run);

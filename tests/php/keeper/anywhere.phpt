@@ -131,7 +131,7 @@ for ($i = 0; $i < $rounds; $i++) {
 			for ($end = hrtime(true) + 5e7; hrtime(true) < $end;) {
 				$case();
 			}
-		});
+		}, grace: 0.0);
 	} catch (RedisLock\LostException $thrown) {
 		$told += (int) !str_contains($thrown->getMessage(), 'before the callback returned');
 	}

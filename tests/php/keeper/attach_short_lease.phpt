@@ -39,7 +39,7 @@ foreach ($clients as $where => $client) {
 	$lock->guard(function () use ($lock): void {
 		work(0.03);
 		$lock->assertHeld();
-	});
+	}, grace: 0.0);
 	same(true, $lock->release(), "$where: it was held to the end");
 }
 done();

@@ -34,7 +34,7 @@ foreach ($loops as $name => $loop) {
 		try {
 			$lock->synchronized(function () use ($loop) {
 				for (take_away('job');; $loop());
-			}, 30.0);
+			}, 30.0, grace: 0.0);
 		} catch (RedisLock\LostException) {
 			$interrupted += (int) $lock->wasInterrupted();
 		}

@@ -38,7 +38,7 @@ foreach ($ways as $way => [$client, $owner, $fail]) {
 	throws(RedisLock\LostException::class, fn () => $lock->guard(function () use ($client) {
 		$client->forceRelease('job');
 		work(20.0);
-	}), "$way: taken away", 'the lock has been lost, and another process may now hold it');
+	}, grace: 0.0), "$way: taken away", 'the lock has been lost, and another process may now hold it');
 	unset($lock);
 }
 
@@ -53,7 +53,7 @@ $job = function () use ($nodes, $lock, &$left) {
 		$left = $lock->remaining();
 	}
 };
-throws(RedisLock\LostException::class, fn () => $lock->synchronized($job), 'no majority', 'its lease could not be renewed in time, so the lock must be treated as lost');
+throws(RedisLock\LostException::class, fn () => $lock->synchronized($job, grace: 0.0), 'no majority', 'its lease could not be renewed in time, so the lock must be treated as lost');
 lasts(0.0, 0.999, 1.0 - $left, 'told while the lease still lasts');
 $nodes[1]->signal('CONT');
 done();

@@ -31,9 +31,9 @@ $fpm = new Fpm('require_once ' . var_export(__DIR__ . '/kept.inc', true) . <<<'P
 			break;
 		case 'loops':
 			set_time_limit(1);
-			$lock->guard(function () { while (true); });
+			$lock->guard(function () { while (true); }, grace: 0.0);
 		case 'stays in a fiber':
-			$fiber = new Fiber(fn () => $lock->guard(fn () => Fiber::suspend()));
+			$fiber = new Fiber(fn () => $lock->guard(fn () => Fiber::suspend(), grace: 0.0));
 			$fiber->start();
 	}
 	echo json_encode([getmypid(), threads(), $lock->isHeld(), posix_getppid() > 1 ? count(glob('/proc/' . posix_getppid() . '/task/*')) : 0]);

@@ -61,7 +61,7 @@ $rotate('last');
 $redis->must('CLIENT', 'KILL', 'USER', 'app');
 throws(
 	RedisLock\LostException::class,
-	fn () => $holders['lock']->guard(fn () => work(30.0)),
+	fn () => $holders['lock']->guard(fn () => work(30.0), grace: 0.0),
 	'without a connection or a valid credential the job is told',
 	'could not be renewed in time',
 );

@@ -53,11 +53,11 @@ same([true, $fence], [$parent->isHeld(), $parent->fence()], 'the parent is undis
 // A fork inside the callback. The child goes on in it, and is not told of what it never owned.
 $seen = child(function () use ($client, $parent) {
 	$lock = $client->lock('own', 0.3, renewFor: 3600.0);
-	throws(RedisLock\LostException::class, fn () => $lock->synchronized(function () use ($lock) { lose($lock); work(10.0); }), 'a child is told of its own');
+	throws(RedisLock\LostException::class, fn () => $lock->synchronized(function () use ($lock) { lose($lock); work(10.0); }, grace: 0.0), 'a child is told of its own');
 	return 'went on';
 });
-same('went on', $parent->guard(fn () => $seen), 'the child heard of its own lock, and went on');
-$inside = $parent->guard(fn () => child(function () { work(0.1); return 'finished'; }));
+same('went on', $parent->guard(fn () => $seen, grace: 0.0), 'the child heard of its own lock, and went on');
+$inside = $parent->guard(fn () => child(function () { work(0.1); return 'finished'; }), grace: 0.0);
 same('finished', $inside, 'a child that was forked in a callback finishes it');
 
 // Many forks while the thread is busy, and its connection breaks: no child hangs, whatever it uses.
@@ -96,11 +96,11 @@ unset($busy);
 // How a process can end. What it held is free after one lease, and at once if PHP had time to say so.
 $ends = [
 	'exit' => ['exit(0);', true, 0],
-	'the end of the script in a callback' => ['$lock->guard(fn () => exit(0));', true, 0],
-	'an exception' => ['ini_set("display_errors", "0"); $lock->guard(fn () => throw new Exception());', true, 255],
-	'a fatal error in a callback' => ['ini_set("display_errors", "0"); ini_set("memory_limit", "16M"); $lock->guard(fn () => str_repeat("x", 100_000_000));', true, 255],
-	'a time limit in a callback' => ['ini_set("display_errors", "0"); set_time_limit(1); $lock->guard(function () { while (true); });', true, 255],
-	'a fatal error while a fiber holds it' => ['ini_set("display_errors", "0"); $fiber = new Fiber(fn () => $lock->guard(fn () => Fiber::suspend())); $fiber->start();'
+	'the end of the script in a callback' => ['$lock->guard(fn () => exit(0), grace: 0.0);', true, 0],
+	'an exception' => ['ini_set("display_errors", "0"); $lock->guard(fn () => throw new Exception(), grace: 0.0);', true, 255],
+	'a fatal error in a callback' => ['ini_set("display_errors", "0"); ini_set("memory_limit", "16M"); $lock->guard(fn () => str_repeat("x", 100_000_000), grace: 0.0);', true, 255],
+	'a time limit in a callback' => ['ini_set("display_errors", "0"); set_time_limit(1); $lock->guard(function () { while (true); }, grace: 0.0);', true, 255],
+	'a fatal error while a fiber holds it' => ['ini_set("display_errors", "0"); $fiber = new Fiber(fn () => $lock->guard(fn () => Fiber::suspend(), grace: 0.0)); $fiber->start();'
 		. 'register_shutdown_function(fn () => work(0.1)); ini_set("memory_limit", "16M"); str_repeat("x", 100_000_000);', true, 255],
 	'kill -9' => ['posix_kill(getmypid(), SIGKILL);', false, 128 + SIGKILL],
 	'exec' => ['pcntl_exec("/bin/sleep", ["1.5"]);', false, 0],

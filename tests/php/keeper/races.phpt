@@ -29,7 +29,7 @@ $race = function () use ($client, $lost, &$seen) {
 	$lock = $client->lock('job', 0.02, renewFor: 3600.0);
 	try {
 		try {
-			$lock->synchronized(fn () => $lost($lock));
+			$lock->synchronized(fn () => $lost($lock), grace: 0.0);
 			$seen['behind it']++;
 		} catch (RedisLock\LostException $thrown) {
 			$seen[str_contains($thrown->getMessage(), 'before the callback returned') ? 'at the end' : 'inside']++;
@@ -41,7 +41,7 @@ $race = function () use ($client, $lost, &$seen) {
 };
 for ($i = 0; $i < $rounds; $i++) {
 	try {
-		$outer->synchronized($race);
+		$outer->synchronized($race, grace: 0.0);
 	} catch (RedisLock\LostException) {
 		$seen['another lock']++;
 	}

@@ -70,7 +70,7 @@ foreach ($holders as $kind => $holder) {
 	$holder->checkpoint();
 }
 foreach ($holders as $kind => $holder) {
-	$holder->guard(fn () => work(0.02));
+	$holder->guard(fn () => work(0.02), grace: 0.0);
 	same([false, true], [$holder->wasInterrupted(), $holder->release()], "$kind: it is not interrupted");
 }
 done();

@@ -19,7 +19,7 @@ $ttl = function (string $name) use (&$redis) {
 
 // Nobody who does not ask for it pays for it.
 $threads = threads();
-$client->lock('plain')->synchronized(fn () => true);
+$client->lock('plain')->synchronized(fn () => true, grace: 0.0);
 $lock = $client->lock('kept', 2.0, renewFor: 3600.0);
 same($threads, threads(), 'no thread before the first lock is acquired that needs one');
 $fence = $lock->acquire();

@@ -157,11 +157,11 @@ $cases = [
 		}
 	}, 'resumed'],
 	'guard() inside' => [function (Closure $lose, RedisLock $lock) use ($say) {
-		$lock->guard(fn () => $say('guarded'));
-		$lock->guard(function () use ($lose) { $lose(); forever(); });
+		$lock->guard(fn () => $say('guarded'), grace: 0.0);
+		$lock->guard(function () use ($lose) { $lose(); forever(); }, grace: 0.0);
 	}, 'guarded'],
 	'behind guard()' => [function (Closure $lose, RedisLock $lock) use ($say) {
-		$lock->guard(fn () => $say('guarded'));
+		$lock->guard(fn () => $say('guarded'), grace: 0.0);
 		$lose();
 		forever();
 	}, 'guarded'],
@@ -192,7 +192,7 @@ foreach ($cases as $name => $case) {
 		take_away('job');
 		return $callback();
 	};
-	throws(RedisLock\LostException::class, unwrapped(fn () => $lock->$method($run)), "$method(), $name", 'Lock "job": the lock has been lost, and another process may now hold it');
+	throws(RedisLock\LostException::class, unwrapped(fn () => $lock->$method($run, grace: 0.0)), "$method(), $name", 'Lock "job": the lock has been lost, and another process may now hold it');
 	same($expected, $log, "$method(), $name: what was let finish");
 	same(false, $lock->isHeld(), "$method(), $name: lost");
 	unset($lock, $run);
@@ -216,7 +216,7 @@ $job = function () {
 		Fiber::suspend();
 	}
 };
-$owner = $fiber('owner', fn () => $lock->synchronized($job));
+$owner = $fiber('owner', fn () => $lock->synchronized($job, grace: 0.0));
 $stranger = $fiber('stranger', $job);
 $owner->start();
 $stranger->start();
@@ -240,7 +240,7 @@ throws(RedisLock\LostException::class, unwrapped(fn () => $outer->synchronized(f
 		work(0.03);
 	}
 	forever();
-}))), 'both are lost', 'Lock "outer"');
+}, grace: 0.0), grace: 0.0)), 'both are lost', 'Lock "outer"');
 
 // Who catches it and goes on has a second to undo things, and then hears it again and again.
 $times = [];
@@ -259,7 +259,7 @@ $job = function () use (&$times, &$untold) {
 		}
 	}
 };
-throws(RedisLock\LostException::class, fn () => $client->lock('job', LEASE, renewFor: 600.0)->synchronized($job), 'and the end says it, too', 'the lock was lost before the callback returned');
+throws(RedisLock\LostException::class, fn () => $client->lock('job', LEASE, renewFor: 600.0)->synchronized($job, grace: 0.0), 'and the end says it, too', 'the lock was lost before the callback returned');
 lasts(1.0, 5.0, $times[1] - $untold, 'a second for undoing');
 lasts(0.0, 1.0, $times[3] - $times[1], 'then at once');
 done();

@@ -57,7 +57,7 @@ adds(['attempts' => 2, 'acquired' => 2, 'released' => 2], function () use ($lock
 $redis->must('ACL', 'SETUSER', 'poller', 'on', 'nopass', '~*', '+@all', '-blpop');
 $poller = new RedisLock\Client($server->dsn('poller:x'), prefix());
 $client->lock('polled', 1.0, false)->acquire();
-adds(['attempts' => 1, 'acquired' => 1, 'contended' => 1, 'released_automatically' => 1, 'polling_waits' => 1], fn () => $poller->lock('polled', 60.0)->acquire(60.0), 'polling');
+adds(['attempts' => 1, 'acquired' => 1, 'contended' => 1, 'released_automatically' => 1, 'polling_waits' => 1], fn () => acquire_briefly($poller->lock('polled', 60.0), 60.0), 'polling');
 
 // A child that is born in a signal handler, during a call, owns nothing: so it has lost nothing.
 $lock = $server->client(prefix(), timeout: 30.0)->lock('job', 60.0);
@@ -79,7 +79,7 @@ same(true, $result, 'the parent gave it back');
 same([1, 0, 0], [$after['released'] - $before['released'], $after['lost'] - $before['lost'], $after['released_late'] - $before['released_late']], 'once, and the child lost nothing');
 
 // Processes that do not come from one another count on their own.
-$apart = new Worker('tell(RedisLock::stats()["attempts"]); (new RedisLock\Client($argument, prefix()))->lock("apart")->acquire(); tell(RedisLock::stats()["attempts"]);', $server->dsn());
+$apart = new Worker('tell(RedisLock::stats()["attempts"]); acquire_briefly((new RedisLock\Client($argument, prefix()))->lock("apart")); tell(RedisLock::stats()["attempts"]);', $server->dsn());
 $mine = RedisLock::stats()['attempts'];
 same([0, 1, $mine], [$apart->hear(), $apart->hear(), RedisLock::stats()['attempts']], 'another process has counters of its own');
 done();

@@ -24,7 +24,7 @@ unset($self);
 same(1, redis()->must('EXISTS', lock_key('job')), 'the cycle keeps it');
 gc_collect_cycles();
 wait_until_free('job');
-check(client()->lock('job')->acquire() > 0, 'collected, and given back');
+check(acquire_briefly(client()->lock('job')) > 0, 'collected, and given back');
 
 // A callback that knows the lock it runs under.
 $lock = client()->lock('inner', 60.0);

@@ -14,7 +14,7 @@ $redis = $server->connect();
 $client = $server->client(prefix(), timeout: 10.0);
 $client->lock('job', 600.0, autoRelease: false)->acquire();
 $writer = new Worker(<<<'PHP'
-	tell((new RedisLock\Client($argument, prefix(), timeout: 30.0))->lock('job')->acquire(60.0));
+	tell(acquire_briefly((new RedisLock\Client($argument, prefix(), timeout: 30.0))->lock('job'), 60.0));
 	PHP, $server->dsn());
 wait_until(fn () => (int) $redis->info('clients')['blocked_clients'] === 1, 'the writer waits');
 $writer->signal('STOP');

@@ -63,7 +63,7 @@ foreach (['read', '2/3'] as $wants) {
 				for (;;) {
 					usleep(1000);
 				}
-			});
+			}, grace: 0.0);
 		} catch (RedisLock\LostException) {
 			tell('lost');
 		}

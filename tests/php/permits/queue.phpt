@@ -50,16 +50,16 @@ same([], array_filter($redis->must('ACL', 'LOG'), fn (array $entry) => in_array(
 foreach ([0.001, 0.05] as $wait) {
 	same(null, $client->lock('job')->acquire($wait), 'a writer gives up');
 	wait_until(fn () => $redis->must('EXISTS', side_key(lock_key('job'), 'queue')) === 0, 'it has left');
-	check($client->lock('job')->acquireRead() > 0, 'and keeps no reader out');
+	check((fn ($reader) => $reader->acquireRead())($client->lock('job')) > 0, 'and keeps no reader out');
 }
 $writer = permit_worker($queue, 'limited', 'write', servers: $queue->server->dsn('writer:x'));
-wait_until(fn () => $client->lock('job')->acquireRead() === null, 'it keeps later readers out');
+wait_until(fn () => ($brief = $client->lock('job'))->acquireRead() === null, 'it keeps later readers out');
 $reader->release();
 check($writer->hear() > 0, 'a writer needs no permission for sorted sets');
 
 $redis->must('ACL', 'SETUSER', 'app', '-rpush');
 $client->semaphore('unwoken', 1, 0.5, autoRelease: false)->acquire(30.0);
-[$seconds, $fence] = [microtime(true), $client->semaphore('unwoken', 1)->acquire(60.0)];
+[$seconds, $fence] = [microtime(true), acquire_briefly($client->semaphore('unwoken', 1), 60.0)];
 check($fence > 0 && microtime(true) - $seconds < 60.0, 'a waiter that cannot be woken is served before its last try');
 done();
 --EXPECT--

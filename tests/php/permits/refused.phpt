@@ -53,7 +53,7 @@ foreach (['zadd', 'zcard', 'zrange', 'zrem', 'zremrangebyscore', 'zscore', 'incr
 		if (!on_polyfill()) {
 			check($refused === null || preg_match("/\+$command\b/", $refused->getMessage()) === 1, "no $command: the message names it", thrown: $refused);
 		}
-		wait_until(fn () => $client->lock('job')->acquire() !== null, "no $command: $wants: it is free after the lease", 5.0);
+		wait_until(fn () => acquire_briefly($client->lock('job')) !== null, "no $command: $wants: it is free after the lease", 5.0);
 		wait_until(fn () => $redis->must('EXISTS', lock_key('job')) === 0, 'free again', 5.0);
 	}
 }

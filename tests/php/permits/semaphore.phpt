@@ -32,13 +32,13 @@ same(true, is_free('api'), 'it is free');
 $one = $make();
 $one->acquire();
 same(null, $make(5)->acquire(0.02), 'one waits in vain for all');
-check($make()->acquire() !== null, 'and keeps nobody out after that');
+check(acquire_briefly($make()) !== null, 'and keeps nobody out after that');
 same(true, $one->release(), 'it is free again');
 
 same(7, $make()->synchronized(fn (int $fence, RedisLock\Semaphore $permit) => $permit->isHeld() && $fence === $permit->fence() ? 7 : 0), 'synchronized()');
-$make()->acquire();   // The object is gone at once, and its permit with it.
+acquire_briefly($make());   // The object is gone at once, and its permit with it.
 check($make(5)->synchronized(fn () => true, 5.0), 'all five at once');
-same(null, (new RedisLock\Semaphore('other', 1, client: $client))->acquire() === null ? 'refused' : null, 'another name is another semaphore');
+same(null, acquire_briefly((new RedisLock\Semaphore('other', 1, client: $client))) === null ? 'refused' : null, 'another name is another semaphore');
 
 foreach ([
 	'limit' => [2, fn () => $client->semaphore('api', 0), 'from 1 to 1000'],

@@ -74,7 +74,7 @@ $a->acquireRead();
 unset($a);
 $b->acquireRead();
 same(true, $b->release(confirm: false), 'released without waiting');
-same(true, $client->lock('job')->acquire(5.0) > 0, 'all of them were given back');
+same(true, acquire_briefly($client->lock('job'), 5.0) > 0, 'all of them were given back');
 $b->acquireRead(5.0);
 same([true, false], [$client->forceRelease('job'), $b->release()], 'released by force');
 done();

@@ -60,7 +60,7 @@ same([false, 'web'], [$stale->renew(), $redis->must('GET', lock_key('unreadable'
 
 $proxy = FaultProxy::before($server);
 $acquired('sample');
-$proxy->client(timeout: 10.0)->lock('sample')->attach('web');
+(fn ($sample) => $sample->attach('web'))($proxy->client(timeout: 10.0)->lock('sample'));
 [$command, $script] = current(array_filter($proxy->log(), fn (array $sent) => $sent['name'] === 'attach'))['words'];
 // The number of this attach() ends in 0, so the end of its entry looks like the entry of a downgrade.
 $attach = function (string $name) use ($redis, $record, $command, $script): array {

@@ -34,7 +34,7 @@ foreach ([3, 5] as $count) {
 		$twice += count($fences) - count(array_unique($fences));
 		$notLarger += count(array_filter($fences, fn (?int $other) => $other <= $fence));
 		$client->release("job $round", $token) || check(false, 'the token still holds it');
-		check($client->lock("job $round", 30.0)->acquire() > max($fences), "$count nodes, $round: the next owner's is larger than all of them");
+		check(acquire_briefly($client->lock("job $round", 30.0)) > max($fences), "$count nodes, $round: the next owner's is larger than all of them");
 	}
 	same(800, $attached, "$count nodes: each of them attaches");
 	same(0, $twice, "$count nodes: no fence was handed out twice");

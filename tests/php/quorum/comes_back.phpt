@@ -85,7 +85,7 @@ for ($i = 0; $i < 20; $i++) {
 }
 $quorum->boot(0, 1, 3);
 array_map($quorum->endSitOut(...), [0, 1, 3]);
-check($client->lock('job', 30.0)->acquire() > 0, 'they are back: the first call succeeds');
+check(acquire_briefly($client->lock('job', 30.0)) > 0, 'they are back: the first call succeeds');
 done();
 ?>
 --EXPECT--

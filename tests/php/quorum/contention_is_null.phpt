@@ -66,7 +66,7 @@ same(['NULL' => 500], all_of(fn () => $client->lock('job')->attach('owner')), '2
 same(['NULL' => 500], all_of(fn () => $client->lock('job')->acquire()), '2 of 4 hold it: acquire() is null');
 same(false, $client->inspect('job')['held'], '2 of 4 hold it: nobody holds the lock');
 same(false, $client->release('job', 'owner'), '2 of 4 hold it: release() is false');
-check($client->lock('job')->acquire() > 0, 'and then it can be acquired');
+check(acquire_briefly($client->lock('job')) > 0, 'and then it can be acquired');
 done();
 ?>
 --EXPECT--

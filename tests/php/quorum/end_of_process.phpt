@@ -44,7 +44,7 @@ between(3, 5, $quorum->held('detached'), 'and what was detached, too');
 
 // Killed: the lease ends it.
 same(128 + 9, run_php("\$lock = (new RedisLock\\Client($dsns, prefix()))->lock('killed', 0.5); \$lock->acquire(30.0); posix_kill(getmypid(), SIGKILL);")['status'], 'killed');
-check($quorum->client()->lock('killed', 10.0)->acquire(5.0) > 0, 'killed: the end of the lease frees it');
+check(acquire_briefly($quorum->client()->lock('killed', 10.0), 5.0) > 0, 'killed: the end of the lease frees it');
 
 // A node hangs, and one is gone: the end of the process is delayed by neither, and nothing stays on the others.
 $quorum->kill(0);

@@ -22,7 +22,7 @@ foreach ([3, 5] as $count) {
 	// All ahead of the clock, and no two the same: what a majority grants can never be one number.
 	$ahead = (int) (microtime(true) * 1e6) + 3_600_000_000;
 	$set($quorum, 'scripts', array_map(fn (int $i) => $ahead + $i, $quorum->all()));
-	check($client->lock('scripts', 10.0)->acquire() > $ahead, "$count nodes: once, so that each node knows the scripts");
+	check(acquire_briefly($client->lock('scripts', 10.0)) > $ahead, "$count nodes: once, so that each node knows the scripts");
 	usleep(20_000);
 	for ($round = 1; $round <= 20; $round++) {
 		$name = "job $round";
@@ -42,7 +42,7 @@ foreach ([3, 5] as $count) {
 		wait_until(fn () => array_sum(array_map(array_sum(...), $quorum->calls(['eval', 'evalsha']))) >= $count + $majority - 1, 'the raise was asked for');
 		$lock->release();
 		$quorum->waitHeld(0, $name);
-		check($client->lock($name, 30.0)->acquire() > $fence, "$count nodes, $round: the next fence is larger");
+		check(acquire_briefly($client->lock($name, 30.0)) > $fence, "$count nodes, $round: the next fence is larger");
 	}
 
 	// They grow together: a while later there is nothing to raise.
@@ -96,7 +96,7 @@ foreach ($nonsense as $k => $text) {
 	$quorum->waitHeld(0, $name);
 }
 $quorum->look(4)->must('RPUSH', side_key($quorum->prefix . 'list', 'fence'), 'x');
-check($client->lock('list', 30.0)->acquire() > 0, 'a key of another type on one node');
+check(acquire_briefly($client->lock('list', 30.0)) > 0, 'a key of another type on one node');
 done();
 ?>
 --EXPECT--

@@ -94,8 +94,8 @@ function never_seen(string $what, array $dsns): void
 
 /** The operations, each with what it needs. */
 const CALLS = [
-	'acquire()' => '$client->lock("job of $name", 30.0)->acquire();',
-	'acquire() with a token' => '$client->lock("chosen, $what", 30.0)->acquire(0.0, "worker 7");',
+	'acquire()' => 'acquire_briefly($client->lock("job of $name", 30.0));',
+	'acquire() with a token' => 'acquire_briefly($client->lock("chosen, $what", 30.0), 0.0, "worker 7");',
 	'synchronized()' => '$client->lock("job of $name", 30.0)->synchronized(fn () => print("called\n"));',
 	'renew()' => '$held->renew();',
 	'release()' => '$held->release();',

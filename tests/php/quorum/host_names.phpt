@@ -36,7 +36,7 @@ $client->initializeQuorum();
 foreach ($servers as $i => $server) {
 	check($server->connect()->must('DBSIZE') > 0, "node $i has heard of it");
 }
-check($client->lock('job')->acquire() > 0, 'a lock');
+check(acquire_briefly($client->lock('job')) > 0, 'a lock');
 done();
 ?>
 --EXPECT--

@@ -84,7 +84,7 @@ foreach ([3, 5] as $count) {
 	$quorum->kill(2);
 	$quorum->boot(2);
 	throws(RedisLock\QuorumException::class, fn () => $client->initializeQuorum(), "$on: a new node among old ones", 'none is in service');
-	check($client->lock('other')->acquire() > 0, "$on: the others are a majority and go on");
+	check(acquire_briefly($client->lock('other')) > 0, "$on: the others are a majority and go on");
 	same(null, $quorum->tokens('other')[2], "$on: without the new one");
 }
 
@@ -93,12 +93,12 @@ $quorum = Quorum::start(3);
 $other = new RedisLock\Client($quorum->dsns(), 'another ' . $quorum->prefix);
 throws(RedisLock\QuorumException::class, fn () => $other->lock('job')->acquire(), 'another prefix is not in service', SITS_OUT);
 $other->initializeQuorum();
-check($other->lock('job')->acquire() > 0, 'it is put into service on its own');
+check(acquire_briefly($other->lock('job')) > 0, 'it is put into service on its own');
 $database = new RedisLock\Client(array_map(fn (RedisServer $node) => $node->dsn('', 'db=3'), $quorum->nodes), $quorum->prefix);
 throws(RedisLock\QuorumException::class, fn () => $database->lock('job')->acquire(), 'another database is not in service', SITS_OUT);
 $database->initializeQuorum();
-check($database->lock('job')->acquire() > 0, 'it is put into service on its own');
-check($quorum->client()->lock('job')->acquire() > 0, 'and none of them knows of the others');
+check(acquire_briefly($database->lock('job')) > 0, 'it is put into service on its own');
+check(acquire_briefly($quorum->client()->lock('job')) > 0, 'and none of them knows of the others');
 
 throws(RedisLock\RedisLockError::class, fn () => $quorum->nodes[0]->client()->initializeQuorum(), 'one server is no quorum', 'not a quorum');
 throws(ArgumentCountError::class, fn () => $quorum->client()->initializeQuorum(1), 'an argument too many');
@@ -108,7 +108,7 @@ $quorum = Quorum::start(3, ready: false);
 ini_set('redislock.servers', implode(', ', $quorum->dsns()));
 ini_set('redislock.prefix', $quorum->prefix);
 (new RedisLock\Client())->initializeQuorum();
-check((new RedisLock('job'))->acquire() > 0, 'redislock.servers can name a quorum');
+check(acquire_briefly(new RedisLock('job')) > 0, 'redislock.servers can name a quorum');
 done();
 ?>
 --EXPECT--

@@ -21,7 +21,7 @@ foreach ($quorum->all() as $i) {
 	$node = $quorum->look($i);
 	same($node->info('server')['run_id'] . ' 0', $node->must('GET', $quorum->nodeKey()), "node $i is in service");
 }
-check($client->lock('job')->acquire() !== null, 'the quorum grants a lock');
+check(acquire_briefly($client->lock('job')) !== null, 'the quorum grants a lock');
 done();
 --EXPECT--
 4 checks passed

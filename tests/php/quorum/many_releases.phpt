@@ -23,7 +23,7 @@ $failed = 0;
 for ($round = 0; $round < 10; $round++) {
 	$locks = $take($client, 60);
 	$locks = null;
-	$failed += $client->lock('next', 60.0)->acquire() > 0 ? 0 : 1;
+	$failed += acquire_briefly($client->lock('next', 60.0)) > 0 ? 0 : 1;
 }
 same(0, $failed, 'acquire() without a wait, after 60 locks were destroyed');
 $locks = $take($client, 1000);

@@ -139,7 +139,7 @@ array_map($quorum->endSitOut(...), [0, 1]);
 $client->inspect('job');   // asks all of them, so that it is known that they are back
 same(false, $lock->release(), 'snapshot: a majority does not know the lock any more');
 $quorum->kill(2);
-$next = $client->lock('job', 30.0)->acquire();
+$next = acquire_briefly($client->lock('job', 30.0));
 check($next > $lock->fence(), 'snapshot: the next fence is larger', next: $next, last: $lock->fence());
 done();
 ?>

@@ -36,7 +36,7 @@ throws(RedisLock\QuorumException::class, fn () => $client->lock('job')->attach($
 same(false, $holder->renew(), 'the holder is told at its next renewal');
 // The operator waits until the last lease is over, and says so.
 $client->initializeQuorum();
-check($client->lock('job', 30.0)->acquire() > $holder->fence(), 'after initializeQuorum() it works, and the fence is larger');
+check(acquire_briefly($client->lock('job', 30.0)) > $holder->fence(), 'after initializeQuorum() it works, and the fence is larger');
 done();
 ?>
 --EXPECT--

@@ -35,7 +35,7 @@ $quorum->look(0)->must('DEL', $quorum->nodeKey());
 $quorum->look(0)->must('RPUSH', $quorum->nodeKey(), 'x');
 $nodes = $client->inspect('job')['nodes'];
 check(str_contains((string) $nodes[$quorum->address(0)], 'WRONGTYPE'), 'its key is of another type: an error of this node', nodes: $nodes);
-check($client->lock('job', 30.0)->acquire() > 0, 'and the others do the work');
+check(acquire_briefly($client->lock('job', 30.0)) > 0, 'and the others do the work');
 same(null, $quorum->tokens('job')[0], 'without it');
 done();
 ?>

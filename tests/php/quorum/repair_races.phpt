@@ -55,7 +55,7 @@ $proxy->waitClients(1);
 $proxy->release();
 $proxy->waitQuiet();
 $quorum->waitHeld(0, 'released');
-check($other->lock('released')->acquire() > 0, 'the thread cancels its reservation before it closes');
+check(acquire_briefly($other->lock('released')) > 0, 'the thread cancels its reservation before it closes');
 
 $kept = $holder->lock('kept', 100.0, renewFor: 600.0);
 $kept->acquire(5.0);
@@ -64,7 +64,7 @@ check($lock->release(), 'release() before the reservation, while the thread has 
 $proxy->release();
 $proxy->waitQuiet();
 $quorum->waitHeld(0, 'released beside another');
-check($other->lock('released beside another')->acquire() > 0, 'the thread cancels its reservation');
+check(acquire_briefly($other->lock('released beside another')) > 0, 'the thread cancels its reservation');
 $kept->release();
 
 $lock = repairing('released later', 'commit');
@@ -72,7 +72,7 @@ check($lock->release(), 'release() before the commit');
 $proxy->release();
 $proxy->waitQuiet();
 between(-2, 40_001, $quorum->leases('released later')[2], 'the copy ends with its reservation, and not with the lease');
-check($other->lock('released later')->acquire(5.0) > 0, 'and it keeps nobody out');
+check(acquire_briefly($other->lock('released later'), 5.0) > 0, 'and it keeps nobody out');
 done();
 --EXPECT--
 11 checks passed

@@ -60,7 +60,7 @@ $quorum->waitHeld(5, 'job', null, $lock->token());
 $quorum->kill(0, 1);
 same(true, $lock->renew(), 'two fast nodes are killed: the lock can be renewed');
 same(true, $lock->release(), 'and given back');
-check($client->lock('job', 30.0)->acquire() > 0, 'and acquired again');
+check(acquire_briefly($client->lock('job', 30.0)) > 0, 'and acquired again');
 done();
 ?>
 --EXPECT--

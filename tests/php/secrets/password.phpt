@@ -119,7 +119,7 @@ $login = function () use (&$password) {
 };
 $locked = new RedisLock\Client($server->tcpDsn('default'), 'test:', login: $login);
 look('client with a login', $locked);
-check($locked->lock('job')->acquire() > 0, 'the login is right');
+check(acquire_briefly($locked->lock('job')) > 0, 'the login is right');
 look('lock of a client with a login', $locked->lock('job'));
 look_at_thrown('a login and a DSN that cannot be used', fn () => new RedisLock\Client('redis://', login: $login));
 foreach ([PASSWORD . '-wrong', [PASSWORD, PASSWORD], [PASSWORD], [[PASSWORD]]] as $i => $password) {

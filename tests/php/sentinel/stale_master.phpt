@@ -79,7 +79,7 @@ $far = FaultProxy::before($new, tcp: true);
 $far->leadTo($sentinel);
 $far->onReply('*', 'delay', times: 0, ms: 500);
 $slow = new RedisLock\Client("redis://127.0.0.1:$far->port?sentinel=m&timeout=30", prefix());
-check($slow->lock('job')->acquire() > 0, 'a sentinel has the whole timeout');
+check(acquire_briefly($slow->lock('job')) > 0, 'a sentinel has the whole timeout');
 done();
 --EXPECT--
 11 checks passed

@@ -19,7 +19,7 @@ check(preg_match('/ user=app\s/', $watched->master()->connect()->must('CLIENT', 
 foreach ($watched->sentinels as $i => $sentinel) {
 	check(preg_match("/ user=$user\s/", $sentinel->connect()->must('CLIENT', 'LIST')) === 1, "sentinel $i has its own user");
 }
-$take = fn (string $dsn) => (new RedisLock\Client($dsn, prefix()))->lock('job')->acquire();
+$take = fn (string $dsn) => acquire_briefly((new RedisLock\Client($dsn, prefix()))->lock('job'));
 server_error('WRONGPASS', fn () => $take($watched->dsn(query: "$login-wrong")), 'a wrong password for the sentinels');
 server_error('WRONGPASS', fn () => $take($watched->dsn('app:wrong', $login)), 'a wrong password for the master');
 throws(RedisLock\FailureException::class, fn () => $take(str_replace('sentinel=locks', 'sentinel=other', $watched->dsn(query: $anybody))), 'a master that nobody knows', 'other');

@@ -60,7 +60,7 @@ $server->kill();
 $thrown = throws($refusal, fn () => $lock->acquire(), 'optional: a server that is gone');
 check(!str_contains((string) $thrown?->getMessage(), 'certificate'), 'optional: and has not refused a certificate', thrown: $thrown);
 $server->boot();
-check((new RedisLock\Client(tls_dsn($server, $trust + $ours->options()), 'test:'))->lock('b')->acquire() > 0, 'optional: with one');
+check(acquire_briefly((new RedisLock\Client(tls_dsn($server, $trust + $ours->options()), 'test:'))->lock('b')) > 0, 'optional: with one');
 throws(
 	$refusal,
 	fn () => (new RedisLock\Client(tls_dsn($server, $trust + $foreign->options()), 'test:'))->lock('c')->acquire(),

@@ -24,7 +24,7 @@ foreach ($cluster->masters() as $master) {
 	check_uses($secure($cluster->seededDsn()), $cluster->nameOn($master), $cluster->connect(...));
 }
 $cluster->moveSlot(lock_key('job'));
-check((new RedisLock\Client($secure($cluster->seededDsn()), prefix()))->lock('job')->acquire() > 0, 'a slot has moved');
+check(acquire_briefly((new RedisLock\Client($secure($cluster->seededDsn()), prefix()))->lock('job')) > 0, 'a slot has moved');
 
 // The DSN has a name, and the cluster announces addresses.
 $certify = function (RedisServer $node, Certificate $certificate): void {
@@ -33,7 +33,7 @@ $certify = function (RedisServer $node, Certificate $certificate): void {
 };
 $certify($cluster->nodes[0], $ca->issue('DNS:localhost'));
 $byName = tls_dsn($cluster->nodes[0], ['cafile' => $ca->file], host: 'localhost');
-$take = fn (string $dsn, int $node) => (new RedisLock\Client($dsn, prefix()))->lock($cluster->nameOn($cluster->nodes[$node], 1))->acquire();
+$take = fn (string $dsn, int $node) => acquire_briefly((new RedisLock\Client($dsn, prefix()))->lock($cluster->nameOn($cluster->nodes[$node], 1)));
 check($take("$byName&timeout=30", 1) > 0, 'a certificate for the announced address');
 check($take("$byName&timeout=30", 0) > 0, 'a certificate for the name in the DSN');
 same(0, tool(['ls', "--servers=$byName&timeout=30"])['status'], 'the tool accepts both too');
@@ -48,7 +48,7 @@ $byName = tls_dsn($watched->sentinels[0], ['cafile' => $ca->file, 'sentinel' => 
 same(0, tool(['ls', "--servers=$byName&timeout=30&"])['status'], 'the tool reaches a master that is announced by address');
 $watched->failOver();
 $watched->settle();
-check((new RedisLock\Client($secure($watched->dsn()), prefix()))->lock('job')->acquire() > 0, 'the master was replaced');
+check(acquire_briefly((new RedisLock\Client($secure($watched->dsn()), prefix()))->lock('job')) > 0, 'the master was replaced');
 done();
 ?>
 --EXPECT--

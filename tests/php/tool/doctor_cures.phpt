@@ -37,7 +37,7 @@ $follow = function (
 	check($held->renew() && $held->release(), "$what: the lock is still held");
 	$then?->__invoke();
 	same(1, $servers[0]->connect()->command('LPUSH', uniqid('queue:'), 'job'), "$what: a job is queued");
-	check($client->lock('next', 600.0)->acquire() !== null, "$what: a lock is acquired");
+	check(acquire_briefly($client->lock('next', 600.0)) !== null, "$what: a lock is acquired");
 };
 $defaults = ['appendonly' => 'yes', 'repl-diskless-sync-delay' => '0'];
 $start = fn (array $options = []) => RedisServer::start($options + $defaults, tcp: true);

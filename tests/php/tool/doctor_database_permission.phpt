@@ -34,7 +34,7 @@ foreach ([0, 2] as $database) {
 	check($acquire() > 0, "database $database: after it, the lock works");
 	same([], doctor([], ['REDISLOCK_SERVERS' => $dsn])['all'], 'and doctor finds nothing');
 	$other = new RedisLock\Client($server->dsn('app:s3cret', 'db=1'), timeout: 30.0);
-	check($other->lock("other$database", 60.0)->acquire() > 0, 'the user keeps the database that it had');
+	check(acquire_briefly($other->lock("other$database", 60.0)) > 0, 'the user keeps the database that it had');
 }
 done();
 --EXPECT--

@@ -28,7 +28,7 @@ start_together($crowd);
 $busy = $server->client('other:')->lock('busy', 600.0);
 $busy->acquire();
 $waiter = new Worker(<<<'PHP'
-	(new RedisLock\Client($argument, 'other:', retryFor: 600.0))->lock('busy')->acquire(600.0);
+	acquire_briefly((new RedisLock\Client($argument, 'other:', retryFor: 600.0))->lock('busy'), 600.0);
 	PHP, $server->dsn());
 wait_until(fn () => $server->client('other:')->inspect('busy')['waiters'], 'it waits');
 

@@ -4,4 +4,4 @@
 
 declare(strict_types=1);
 
-check((new RedisLock('invoice:17'))->acquire(wait: 5.0) !== null, 'the quorum grants a lock');
+check(acquire_briefly(new RedisLock('invoice:17'), wait: 5.0) !== null, 'the quorum grants a lock');

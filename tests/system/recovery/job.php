@@ -44,7 +44,7 @@ function meet_a_fault(Client $client, string $name): array
 {
 	$held = $client->lock("$name:held", 0.9, renewFor: 60.0);
 	attempt(fn () => $held->acquire());
-	attempt(fn () => $client->lock("$name:held")->acquire(1.5));
+	attempt(fn () => ($rival = $client->lock("$name:held"))->acquire(1.5));
 	return take_every_kind($client, $name);
 }
 

@@ -26,8 +26,8 @@ if ((array) $order !== range(1, 5)) {
 $own = fn () => $client->lock('fibers' . thread_number(), 600.0);
 $holder = $own();
 $holder->acquire(120.0) ?? throw new Exception('the request before did not give it back');
-TestLoop::spawn(fn () => $own()->acquire(120.0));
-TestLoop::spawn(fn () => $own()->acquire(120.0));
+TestLoop::spawn(fn () => ($waiter = $own())->acquire(120.0));
+TestLoop::spawn(fn () => ($waiter = $own())->acquire(120.0));
 reached();
 if (request_number() % 2 === 1) {
 	ini_set('display_errors', '0');

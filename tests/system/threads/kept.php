@@ -11,7 +11,7 @@ $loses && (new RedisLock\Client())->forceRelease($name);
 try {
 	$lock->guard(function () use ($loses) {
 		for ($end = hrtime(true) + ($loses ? 10e9 : 0.7e9); hrtime(true) < $end;);
-	});
+	}, grace: 0.0);
 	$loses && throw new Exception('not told');
 	$lock->isHeld() || throw new Exception('not kept');
 } catch (RedisLock\LostException $thrown) {

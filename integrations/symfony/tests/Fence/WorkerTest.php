@@ -232,7 +232,7 @@ final class WorkerTest extends FenceTestCase
 		$shop->queue(new BatchWork(new Work(self::add(2, $probe))), Shop::stamp('b'));
 		$this->assertSame(['handled', 'handled'], $shop->consume());
 		$this->assertTrue($isHeld);
-		$this->assertNotNull($shop->service(Client::class)->lock('a')->acquire());
+		$this->assertTrue($shop->service(Client::class)->lock('a')->synchronized(fn () => true));
 	}
 
 	public function testABatchMessageThatWasCommittedInTimeIsNotRetried(): void

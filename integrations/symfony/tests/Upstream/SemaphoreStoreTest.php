@@ -38,7 +38,7 @@ final class SemaphoreStoreTest extends AbstractStoreTestCase
 		$one->refresh(60.0);
 		unset($two);
 		$this->assertTrue($three->acquire(), 'an object that is gone has given its permit back');
-		$this->assertNotNull(Redis::shared()->client()->lock('api')->acquire(), 'a lock of the same name is another one');
+		$this->assertTrue(Redis::shared()->client()->lock('api')->synchronized(fn () => true), 'a lock of the same name is another one');
 		Redis::shared()->command('FLUSHALL');
 		$this->assertFalse($one->isAcquired());
 	}

@@ -34,12 +34,12 @@ function read(string $socket, array $written): void
 		same(null, $lock->acquire(), "$name excludes others");
 		check($lock->attach($token) > $fence && $lock->renew() && $lock->release(), "$name is taken over");
 	}
-	check($client->lock('free')->acquire() > $written['free'], 'the next fence follows the stored one');
+	check(acquire_briefly($client->lock('free')) > $written['free'], 'the next fence follows the stored one');
 	if (isset($written['permits'])) {
 		[$fence, $token] = $written['permits'];
 		$permits = $client->semaphore('permits', 3, 600.0, 2);
 		same(null, $permits->acquire(), 'two permits are in use');
-		check($client->semaphore('permits', 3)->acquire() > $fence, 'the third is free');
+		check(acquire_briefly($client->semaphore('permits', 3)) > $fence, 'the third is free');
 		check($permits->attach($token) > $fence && $permits->release(), 'the permits are taken over');
 
 		[$fence, $token] = $written['shared'];
