@@ -4,6 +4,7 @@
 #include "arguments.h"
 #include "details.h"
 #include "exceptions.h"
+#include "refusals.h"
 
 #include "zend_exceptions.h"
 
@@ -75,7 +76,7 @@ static void turn(zval *this, zval *return_value, bool shared)
 	} else if (!rl_lock_is_held(&lock->core, lock->client) || (lock->core.keys.weight > 0) == shared) {
 		zend_throw_error(redislock_ce_error, "RedisLock::%s(): this object does not hold the %s lock", method,
 			shared ? "exclusive" : "shared");
-	} else {
+	} else if (!lock->auto_release || !php_redislock_refuse_unkept()) {
 		status = php_redislock_turn(lock, shared, &error);
 		if (status == RL_OK) {
 			ZVAL_LONG(return_value, (zend_long) lock->core.fence);

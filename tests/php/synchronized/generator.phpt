@@ -1,5 +1,5 @@
 --TEST--
-A callback that returns a generator is logged once, without a warning or an exception
+A callback that leaves its work to a generator is refused, and one that returns a cursor is not
 --EXTENSIONS--
 redislock
 --SKIPIF--
@@ -7,36 +7,60 @@ redislock
 --FILE--
 <?php
 
-require __DIR__ . '/../include/process.inc';
-
-$calls = [
-	'$client->lock("a")->synchronized($generator)' => 1,
-	'$client->lock("a")->synchronizedRead(fn () => $generator())' => 1,
-	'$client->semaphore("a", 2)->synchronized($generator)' => 1,
-	'$client->locks(["a", "b"])->synchronized($generator)' => 1,
-	'$held->guard($generator)' => 1,
-	'$client->lock("a")->synchronized(fn () => [...$generator()])' => 0,
-	'$client->lock("a")->synchronized(fn () => new ArrayIterator([7]))' => 0,
-];
-$server = RedisServer::start();
-foreach ($calls as $call => $lines) {
-	$log = tempnam(sys_get_temp_dir(), 'redislock-log');
-	$worker = new Worker(<<<PHP
-		set_error_handler(fn (int \$level, string \$text) => throw new ErrorException(\$text));
-		\$client = new RedisLock\Client(\$argument, uniqid(), timeout: 10.0);
-		(\$held = \$client->lock('held'))->acquire();
-		\$generator = fn () => yield 7;
-		tell([...$call, ...$call]);
-		PHP, $server->dsn(), ['error_log' => $log]);
-	same([7, 7], $worker->hear(), "$call: the result");
-	same($lines, substr_count(file_get_contents($log), 'returned a generator'), "$call: the log");
-	unlink($log);
+namespace Doctrine\DBAL {
+	class Result
+	{
+		public function iterateColumn(): \Generator
+		{
+			yield 7;
+		}
+	}
 }
 
-$worker = new Worker(<<<'PHP'
-	tell([...(new RedisLock\Client($argument, timeout: 10.0))->lock('a')->synchronized(fn () => yield 7)]);
-	PHP, $server->dsn(), ['disable_functions' => 'error_log', 'error_log' => '/dev/null']);
-same([7], $worker->hear(), 'on a host that has disabled error_log()');
-done();
+namespace {
+	use RedisLock\RedisLockError;
+
+	require __DIR__ . '/../include/process.inc';
+
+	final class Export
+	{
+		public function rows(): Generator
+		{
+			yield 7;
+		}
+	}
+
+	$client = client();
+	($held = $client->lock('held', 600.0))->acquire();
+	($heldSet = $client->locks(['held a', 'held b'], 600.0))->acquire();
+	$calls = [
+		'synchronized()' => $client->lock('a')->synchronized(...),
+		'renewFor' => fn ($job) => $client->lock('a', renewFor: 600.0)->synchronized($job, grace: 0.0),
+		'synchronizedRead()' => $client->lock('a')->synchronizedRead(...),
+		'a semaphore' => $client->semaphore('a', 2)->synchronized(...),
+		'a set' => $client->locks(['a', 'b'])->synchronized(...),
+		'guard()' => $held->guard(...),
+		'guard() of a set' => $heldSet->guard(...),
+	];
+	$generator = fn () => yield 7;
+	$refused = [
+		'a generator function' => $generator,
+		'a returned generator' => fn () => (new Export())->rows(),
+		'a generator that has begun' => fn () => [$rows = $generator(), $rows->current()][0],
+	];
+	foreach ($calls as $kind => $call) {
+		foreach ($refused as $form => $job) {
+			throws(RedisLockError::class, fn () => $call($job), "$kind: $form", 'generator', 'inside the callback');
+		}
+		same([false, true], [$client->inspect('a')['held'], $held->isHeld()], "$kind: the locks after the refusal");
+		same([7], [...$call(fn () => new ArrayIterator([7]))], "$kind: an iterator");
+		same([7], [...$call(fn () => (new Doctrine\DBAL\Result())->iterateColumn())], "$kind: a cursor");
+		same(false, $call(fn () => [$rows = $generator(), [...$rows]][0])->valid(), "$kind: a finished generator");
+	}
+
+	throws(RedisLockError::class, fn () => $client->lock('a')->synchronized($generator, minHold: 60.0), 'minHold');
+	same(false, $client->inspect('a')['held'], 'work that has not run starts no minimum hold time');
+	done();
+}
 --EXPECT--
-15 checks passed
+51 checks passed
