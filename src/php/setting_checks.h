@@ -1,0 +1,17 @@
+/*
+ * Refuses a server or a prefix from php.ini if there is a sign that the user meant another. A worker that locks in the
+ * wrong place gets every lock, so nothing else would show the mistake.
+ */
+#ifndef PHP_REDISLOCK_SETTING_CHECKS_H
+#define PHP_REDISLOCK_SETTING_CHECKS_H
+
+#include "servers.h"
+
+/* Called once per process, after the settings have been registered. */
+void php_redislock_find_misspelled_settings(void);
+
+/* Call these before a client uses the setting. list is what redislock.servers names. False: a ValueError was thrown. */
+bool php_redislock_check_servers_setting(const php_redislock_servers *list);
+bool php_redislock_check_prefix_setting(void);
+
+#endif

@@ -1,0 +1,80 @@
+--TEST--
+A client refuses the server or prefix of php.ini if there is a sign that the user meant another
+--EXTENSIONS--
+redislock
+--SKIPIF--
+<?php require __DIR__ . '/../include/skipif.inc'; ?>
+--FILE--
+<?php
+
+require __DIR__ . '/../include/process.inc';
+
+$file = tempnam(sys_get_temp_dir(), 'redislock-ini');
+$options = getenv('TEST_PHP_EXTRA_ARGS') ?: startup_settings();
+putenv("TEST_PHP_EXTRA_ARGS=$options -d log_errors=1 -d error_log=/dev/null -c " . escapeshellarg($file));
+
+// Creating a client or a lock connects to nothing.
+$create = function (string $ini, array $variables = [], string $code = 'new RedisLock("a")') use ($file): string {
+	file_put_contents($file, $ini);
+	$code = "try { $code; echo 'created'; } catch (ValueError \$error) { echo \$error->getMessage(); }";
+	return run_php($code, [], $variables)['output'];
+};
+$refuses = fn (string $text, string $output, string $what) => check(str_contains($output, $text), $what, seen: $output);
+$shared = 'redis://:s3cret@shared.invalid';
+$named = "redislock.servers = \"$shared\"\n";
+
+$names = ['redislock.server', 'redislock.host', 'RedisLock.servers', 'redis_lock.servers', 'redislok.servers'];
+foreach ($names as $name) {
+	$output = $create("$name = \"$shared\"");
+	$refuses("unknown setting $name and names no server", $output, $name);
+	$refuses('add redislock.servers = "redis://', $output, "$name: the remedy");
+}
+foreach (['redislock.prefx', 'redislock.key_prefix', 'redislock.Prefix'] as $name) {
+	$refuses("unknown setting $name and names no prefix", $create("$named$name = shop:"), $name);
+}
+$refuses('unknown setting redislock.host', $create("\xEF\xBB\xBFredislock.host = a\r\n"), 'saved on Windows');
+$refuses('redislock.servers', $create('redislock.servers = "${REDISLOCK_SERVERS}"'), 'a variable that is missing');
+
+$own = 'new RedisLock\Client("redis://own.invalid", "own:")';
+$variables = ['REDISLOCK_SERVERS' => $shared, 'REDISLOCK_PREFIX' => 'shop:'];
+$both = "redislock.servers = \"\${REDISLOCK_SERVERS}\"\nredislock.prefix = \"\${REDISLOCK_PREFIX}\"";
+$correct = [
+	'no setting' => [''],
+	'a comment and other settings' => ["; redislock.server = a\nredislock.timeout = 2\nredis.session.lock_expire = 1"],
+	'a former setting' => ['redislock.quorum_max_ttl = 60'],
+	'localhost on purpose' => ["redislock.servers = \"redis://127.0.0.1:6379\"\nredislock.future = 1"],
+	'arguments' => ["redislock.server = a\nredislock.prefx = a", $variables, $own],
+	'php.ini quotes the variables' => [$both, $variables],
+	'another spelling' => ['', ['REDISLOCK_SERVERS' => 'redis://localhost/0?timeout=2']],
+	'another login' => [$named, ['REDISLOCK_SERVERS' => 'redis://admin:other@SHARED.invalid:6379']],
+	"the command of a console's run" => ['', $variables + ['REDISLOCK_CONSOLE' => '1']],
+];
+foreach ($correct as $case => $arguments) {
+	same('created', $create(...$arguments), $case);
+}
+
+if (on_polyfill()) {
+	putenv('TEST_PHP_EXTRA_ARGS=' . getenv('TEST_PHP_EXTRA_ARGS') . ' -d disable_functions=get_cfg_var');
+	$refuses('has disabled get_cfg_var()', $create($named), 'a shared host');
+} else {
+	// The polyfill obeys the variables instead.
+	$servers = 'Add redislock.servers = "${REDISLOCK_SERVERS}" to php.ini';
+	$output = $create('', ['REDISLOCK_SERVERS' => $shared]);
+	$refuses($servers, $output, 'only the variable');
+	check(!str_contains($output, 's3cret'), 'the message has no password');
+	$refuses($servers, $create($named, ['REDISLOCK_SERVERS' => "$shared/1"]), 'another database');
+	$refuses($servers, $create($named, ['REDISLOCK_SERVERS' => 'nonsense://']), 'an invalid variable');
+	$refuses($servers, $create('', [], "\$_ENV['REDISLOCK_SERVERS'] = '$shared'; new RedisLock\Client()"), '.env');
+	$refuses('Add redislock.prefix = "${REDISLOCK_PREFIX}"', $create($named, $variables), 'another prefix');
+
+	$set = "ini_set('redislock.servers', '$shared'); new RedisLock('a')";
+	same('created', $create('redislock.server = a', ['REDISLOCK_SERVERS' => $shared], $set), 'ini_set()');
+	$quorum = fn (string ...$hosts) => 'redis://' . implode('.invalid,redis://', $hosts) . '.invalid';
+	$ini = 'redislock.servers = "' . $quorum('a', 'b', 'c') . '"';
+	same('created', $create($ini, ['REDISLOCK_SERVERS' => $quorum('c', 'a', 'b')]), 'a quorum in another order');
+	$refuses($servers, $create($ini, ['REDISLOCK_SERVERS' => $quorum('a', 'b', 'd')]), 'another quorum');
+}
+unlink($file);
+done();
+--EXPECTREGEX--
+(33|polyfill: 25) checks passed
