@@ -4,8 +4,10 @@
 
 void php_redislock_throw_unkept(void)
 {
-	zend_throw_error(redislock_ce_error, "Nothing refers to this lock object, so the lock would be released as soon as "
-		"%s() returns. Keep the object in a variable, or use synchronized()", get_active_function_name());
+	zend_throw_error(redislock_ce_error,
+		"Nothing refers to this lock object, so the lock would be released as soon as "
+		"%s() returns. Keep the object in a variable, or use synchronized()",
+		get_active_function_name());
 }
 
 /* The generators of these classes only fetch rows, so a callback that returns one has done all its work. */
@@ -38,7 +40,8 @@ void php_redislock_refuse_generator(const zval *result)
 	/* A generator that has finished has no frame. */
 	body = ((const zend_generator *) Z_OBJ_P(result))->execute_data;
 	if (body != NULL && (Z_TYPE(body->This) != IS_OBJECT || !is_database(Z_OBJCE(body->This)))) {
-		zend_throw_error(redislock_ce_error, "The callback uses yield or returns a generator, whose code would run "
+		zend_throw_error(redislock_ce_error,
+			"The callback uses yield or returns a generator, whose code would run "
 			"later, without the lock. Iterate over the generator inside the callback");
 	}
 }

@@ -34,7 +34,7 @@ void php_redislock_find_misspelled_settings(void)
 	zend_string *name;
 
 	misspelled_name = misspelled_prefix = NULL;
-	ZEND_HASH_FOREACH_STR_KEY (php_ini_get_configuration_hash(), name) {
+	ZEND_HASH_FOREACH_STR_KEY(php_ini_get_configuration_hash(), name) {
 		/* redislock.quorum_max_ttl was a setting once, so it is no typing error. */
 		if (name == NULL || !looks_like_ours(ZSTR_VAL(name)) || zend_hash_exists(EG(ini_directives), name)
 			|| zend_string_equals_literal(name, "redislock.quorum_max_ttl")) {
@@ -102,9 +102,11 @@ static bool tolerate_difference(const char *variable, const char *setting)
 		zend_string_release(console);
 		return true;
 	}
-	zend_value_error("The environment variable %s differs from the setting %s, so the extension would not use the same "
+	zend_value_error(
+		"The environment variable %s differs from the setting %s, so the extension would not use the same "
 		"locks as the CLI and the polyfill. Add %s = \"${%s}\" to php.ini, pass the value to RedisLock\\Client, "
-		"or unset the variable", variable, setting, setting, variable);
+		"or unset the variable",
+		variable, setting, setting, variable);
 	return false;
 }
 
@@ -174,7 +176,8 @@ bool php_redislock_check_servers_setting(const php_redislock_servers *list)
 	}
 	if (misspelled_name != NULL && !is_set("redislock.servers", PHP_REDISLOCK_DEFAULT_SERVERS)) {
 		zend_value_error("php.ini has the unknown setting %s and names no server, so locks would be stored on "
-			"localhost. Correct that name, or add redislock.servers = \"redis://HOST:6379\"", misspelled_name);
+						 "localhost. Correct that name, or add redislock.servers = \"redis://HOST:6379\"",
+			misspelled_name);
 		return false;
 	}
 	return true;
@@ -194,7 +197,8 @@ bool php_redislock_check_prefix_setting(void)
 	}
 	if (misspelled_prefix != NULL && !is_set("redislock.prefix", PHP_REDISLOCK_DEFAULT_PREFIX)) {
 		zend_value_error("php.ini has the unknown setting %s and names no prefix, so locks would get the default "
-			"prefix. Correct that name, or add redislock.prefix = \"PREFIX\"", misspelled_prefix);
+						 "prefix. Correct that name, or add redislock.prefix = \"PREFIX\"",
+			misspelled_prefix);
 		return false;
 	}
 	return true;

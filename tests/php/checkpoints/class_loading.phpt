@@ -31,7 +31,8 @@ $cases = [
 $loadsFirst = function (string $code, string $class) {
 	global $lock;
 	$lock = hold();
-	throws(LostException::class, fn () => $lock->guard(fn () => [eval($code), idle(15000)], grace: 0.0), $class, 'has been lost');
+	$loads = fn () => [eval($code), idle(15000)];
+	throws(LostException::class, fn () => $lock->guard($loads, 0.0), $class, 'has been lost');
 	same(true, class_exists($class, false), "$class was loaded first");
 };
 array_walk($cases, $loadsFirst);

@@ -39,7 +39,8 @@ same([true, false], [stops(fn () => $lock->guard($blocks, 1.5)), $lock->wasInter
 ini_set('redislock.interrupt', '0');
 foreach (KINDS as $kind) {
 	$lock = hold($kind);
-	throws(LostException::class, fn () => $lock->guard(fn () => lose_job($lock), grace: 0.0), "$kind: off", 'callback returned');
+	$job = fn () => lose_job($lock);
+	throws(LostException::class, fn () => $lock->guard($job, 0.0), "$kind: off", 'callback returned');
 }
 ini_restore('redislock.interrupt');
 

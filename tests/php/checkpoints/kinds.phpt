@@ -34,7 +34,7 @@ foreach (KINDS as $kind) {
 	same(['while held' => [false, false], 'another fiber' => false, 'clean-up' => [true, false]], $log, $kind);
 	same([false, false], [$lock->wasInterrupted(), stops($lock->checkpoint(...))], "$kind: after the callback");
 	same(false, $lock->synchronized(fn () => stops($lock->assertHeld(...)), 30.0, INF), "$kind: the next job");
-	throws(RedisLock\RedisLockError::class, fn () => $lock->guard($job, grace: 0.0), "$kind: guard() after synchronized()");
+	throws(RedisLock\RedisLockError::class, fn () => $lock->guard($job, 0.0), "$kind: guard() after synchronized()");
 
 	$released = fn () => [$lock->release(), stops($lock->checkpoint(...)), stops($lock->assertHeld(...))];
 	same([true, false, true], $lock->synchronized($released, 30.0, grace: 0.0), "$kind: released by the job");

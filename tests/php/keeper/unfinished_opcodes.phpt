@@ -37,7 +37,8 @@ $text = bin2hex(random_bytes(8));
 foreach ($loops as $name => $loop) {
 	$before = [$dump($text), error_reporting()];
 	$lock = client()->lock('job', 2.0, renewFor: 3600.0);
-	throws(RedisLock\LostException::class, fn () => $lock->synchronized(fn () => $loop($text), grace: 0.0), "$name: interrupted");
+	$job = fn () => $loop($text);
+	throws(RedisLock\LostException::class, fn () => $lock->synchronized($job, grace: 0.0), "$name: interrupted");
 	same($before, [$dump($text), error_reporting()], "$name: the reference count and the error level are as before");
 }
 done();
