@@ -40,8 +40,8 @@ $deadlines = function (Worker $worker, float $ttl, string $what) use ($redis): a
 	same(true, $worker->ask($ttl), "$what: the lock is acquired and released");
 	$seconds = [];
 	foreach ($redis->must('SLOWLOG', 'GET', 128) as [, $arrival, , $words]) {
-		if (str_starts_with(end($words), '~<')) {
-			$seconds[] = substr(end($words), 2) / 1e6 - $arrival;
+		foreach (preg_grep('/^~</', $words) as $deadline) {
+			$seconds[] = substr($deadline, 2) / 1e6 - $arrival;
 		}
 	}
 	return $seconds;

@@ -22,9 +22,9 @@ foreach (['exclusive', 'shared', 'permits'] as $kind) {
 	$proxy->forget();
 	$lock->renew();
 	$renewal = $proxy->log()[0]['words'];
-	same(1, $redis->must(...$renewal)[0], "$kind: a renewal");
+	same(1, replay($redis, $renewal)[0], "$kind: a renewal");
 	$lock->release(minHold: 100.0);
-	same([0], $redis->must(...$renewal), "$kind: that renewal arrives during the hold");
+	same([0], replay($redis, $renewal), "$kind: that renewal arrives during the hold");
 	between(1, 100.01, holder($client, "late:$kind")['remaining'], "$kind: and does not extend it");
 
 	$lock = take($client, $kind, "lost:$kind");

@@ -56,8 +56,7 @@ $proxy = FaultProxy::before($server);
 $client = $proxy->client(timeout: 60.0);
 $client->inspect('job');
 $answer = function (string $holders, string $details = '') use ($proxy): void {
-	$strings = implode(array_map(fn (string $text) => '$' . strlen($text) . "\r\n$text\r\n", [$holders, $details]));
-	$proxy->onReply('inspect', 'replace', bytes: "*8\r\n:1\r\n\$0\r\n\r\n:9\r\n\$1\r\n5\r\n:0\r\n:0\r\n$strings");
+	$proxy->onCommand('inspect', 'run', script: "return {1, '', 9, '5', 0, 0, '$holders', '$details'}");
 };
 foreach (['9 1 4 abc', '9 1 50000000 abc', '9 1 -1 abc', '9 1 3 abc9 1', '9 1 3', 'inf 1 8 4000 abc'] as $holders) {
 	$answer($holders);

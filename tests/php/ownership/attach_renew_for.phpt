@@ -21,7 +21,7 @@ $attach = function (string $name, float $renewFor) use ($client): array {
 
 same([true, true, false], $attach('plain', 0.0), 'without renewFor it keeps the rest of its lease');
 same([true, true, true], $attach('renewing', 600.0), 'with renewFor it gets a full one');
-$proxy->onCommand('renew', 'answer', times: 0, contains: 'lost', bytes: "*1\r\n:0\r\n");
+$proxy->onCommand('renew', 'run', times: 0, contains: 'lost', script: 'return {0}');
 same([false, false, false], $attach('lost', 600.0), 'a lock that is lost meanwhile is not returned');
 $proxy->onCommand('renew', 'answer', times: 0, contains: 'refused', bytes: "-ERR refused\r\n");
 same([true, true, false], $attach('refused', 600.0), 'after a failure the earlier lease stands');

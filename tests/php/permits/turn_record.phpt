@@ -65,7 +65,8 @@ $acquired('sample');
 // The number of this attach() ends in 0, so the end of its entry looks like the entry of a downgrade.
 $attach = function (string $name) use ($redis, $record, $command, $script): array {
 	$keys = [lock_key($name), fence_key($name), $record($name)];
-	return $redis->must($command, $script, 3, ...[...$keys, 'web', 100_000, 100_000, 'abc0']);
+	$nonce = on_polyfill() ? [1] : [];
+	return replay($redis, [$command, $script, 3, ...$keys, 'web', 100_000, 100_000, 'abc0', ...$nonce]);
 };
 
 $acquired('late');

@@ -35,7 +35,8 @@ same(['w2', 'w3'], check_history($queue->history, fence: $fence), 'the others ar
 $queue->redis->must('PING', 'end of the story');
 $passed = 0;
 while (!str_contains($command = $monitor->read(), 'end of the story')) {
-	$passed += preg_match('/ "' . (on_polyfill() ? 'EVALSHA' : 'EVAL') . '" .*"' . preg_quote($reservation, '/') . '"$/', $command);
+	$last = preg_quote($reservation, '/');
+	$passed += preg_match(on_polyfill() ? "/ \"EVALSHA\" .*\"$last\" \"\d+\"$/" : "/ \"EVAL\" .*\"$last\"$/", $command);
 }
 same(1, $passed, 'w1 has passed the wake-up on');
 same(['output' => '', 'status' => 0], $line['w1']->end(), 'w1 ended well');
