@@ -37,9 +37,8 @@ final class Clock
 	private static function count(float $jump, float $awake): void
 	{
 		// The warning of open_basedir would reach the application's error handler even with an @.
-		set_error_handler(static fn (): bool => true);
-		$uptime = function_exists('file_get_contents') ? file_get_contents('/proc/uptime') : false;
-		restore_error_handler();
+		$isReadable = function_exists('file_get_contents') && function_exists('ini_get') && !ini_get('open_basedir');
+		$uptime = $isReadable && PHP_OS_FAMILY === 'Linux' ? @file_get_contents('/proc/uptime') : false;
 		$uncounted = $uptime === false ? INF : (float) $uptime - $awake - self::$suspended;
 		if ($uncounted > self::LEAST_JUMP) {
 			self::$suspended += min($jump, $uncounted + self::LEAST_JUMP);
