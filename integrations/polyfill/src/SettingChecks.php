@@ -70,6 +70,7 @@ final class SettingChecks
 	private static function namesInFiles(): array
 	{
 		$needed = ['php_ini_loaded_file', 'php_ini_scanned_files', 'file_get_contents'];
+		array_push($needed, 'set_error_handler', 'restore_error_handler');
 		if (array_filter($needed, function_exists(...)) !== $needed) {
 			return [];
 		}
