@@ -9,14 +9,18 @@ use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\CleanUp;
 use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Writes\IdRow;
 use RedisLock\Pdo\Writes\RawConnection;
 use RedisLock\Pdo\Writes\Unfinished;
+use RedisLock\Pdo\Writes\UnfinishedException;
 
 /** The time and the mark of an id, and what is left of it after exit(). */
 final class IdRowTest extends TestCase
 {
+	use Failures;
+
 	#[DataProviderExternal(Server::class, 'all')]
 	public function testAnIdWithoutAFenceHasTheTimeOfTheDatabase(string $driver): void
 	{
@@ -46,7 +50,8 @@ final class IdRowTest extends TestCase
 			$this->assertNull($second->readMark($raw));
 			$first->mark($raw, $cause);
 			$this->assertSame([false, $cause], [$second->insert($raw), $second->readMark($raw)]);
-			$this->assertFalse((new FenceGuard($pdo))->once('a', 1, $cause->name, $this->fail(...)));
+			$once = fn () => (new FenceGuard($pdo))->once('a', 1, $cause->name, $this->fail(...));
+			$this->assertFails(UnfinishedException::class, $cause->cause(), $once);
 		}
 		$marks = $pdo->query('SELECT checks FROM redislock_fences WHERE checks < 0 ORDER BY checks DESC');
 		$this->assertSame([-1, -2, -3], $marks->fetchAll(PDO::FETCH_COLUMN));

@@ -18,6 +18,8 @@ final class Streaming
 
 	private bool $isInTransaction = false;
 
+	private bool $hasBufferedRows = false;
+
 	public function __construct(private readonly RawConnection $raw)
 	{
 	}
@@ -30,12 +32,20 @@ final class Streaming
 		}
 		$this->isInTransaction = $this->raw->inTransaction();
 		$this->hasOpenResult = false;
+		$this->hasBufferedRows = false;
+	}
+
+	/** Whether no transaction is open, and a query of ours would cost no result its unread rows. */
+	public function isIdle(): bool
+	{
+		return !$this->hasBufferedRows && !$this->raw->inTransaction();
 	}
 
 	/** The next result is buffered, but PHP turns its unread rows into nulls when it streams another statement. */
 	public function buffering(): void
 	{
 		$this->hasOpenResult = !$this->isInTransaction;
+		$this->hasBufferedRows = true;
 	}
 
 	public function began(): void

@@ -1,0 +1,159 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use RedisLock\Pdo\Dialect\Syntax;
+use WeakReference;
+
+/**
+ * Reads the statements of one connection, and asks its server whatever a text does not tell by itself.
+ *
+ * @internal
+ */
+final class StatementReader
+{
+	private const TEXTS_TO_KEEP = 400;
+
+	private readonly StoredFunctions $functions;
+
+	/** MySQL's settings, or null if they may have changed since we asked. */
+	private ?Syntax $syntax = null;
+
+	/** @var WeakReference<Scope>|null the one in which we have asked */
+	private ?WeakReference $scope = null;
+
+	/** @var array<string, true> the hashes of the queries whose rows the framework has been told to buffer */
+	private array $buffered = [];
+
+	public function __construct(private readonly RawConnection $raw, private readonly TransactionStatus $status)
+	{
+		$this->functions = new StoredFunctions($raw);
+	}
+
+	/** Only call this before the statement runs, because it may send a query. */
+	public function read(string $sql, ?Scope $scope): Statement
+	{
+		$this->enter($scope);
+		$statement = Statement::of($sql, $this->raw->pdo());
+		if (!$statement->dependsOnSession()) {
+			return $statement;
+		}
+		if ($this->syntax === null && $statement->asksAboutPrevious()) {
+			// Our query would change the answer, so rely on the settings with which the session began.
+			return Statement::of($sql, $this->raw->pdo(), $this->raw->session()->syntax);
+		}
+		return Statement::of($sql, $this->raw->pdo(), $this->syntax ??= Syntax::askMySql($this->raw->pdo()));
+	}
+
+	/** Turns a read into a write if it calls a stored function that may write. */
+	public function withCalls(Statement $statement, bool $hasResult): Statement
+	{
+		if ($statement->kind === StatementKind::Begin) {
+			$this->beforeBegin();
+		}
+		$names = $statement->names();
+		if ($names === null) {
+			return $statement;
+		}
+		$effect = $this->functions->knownEffect($names) ?? $this->ask($statement, $names);
+		if ($effect === CallEffect::Reads) {
+			return $statement;
+		}
+		if ($this->status->isOpen()) {
+			// A transaction that cannot write cannot lock the fence row either.
+			return !$statement->precedesQuery() && $this->raw->cannotLock() ? $statement : $statement->calling($effect);
+		}
+		if ($hasResult && $this->raw->mayStream && !isset($this->buffered[self::key($statement)])) {
+			// Our COMMIT could discard its rows, so it can only be checked beforehand.
+			return $statement->calling($effect, StatementKind::Other);
+		}
+		return $statement->calling($effect);
+	}
+
+	/** Asks now for what cannot be asked in the transaction. */
+	public function beforeBegin(?Scope $scope = null): void
+	{
+		if ($this->searchTakesSnapshot() && !$this->status->isOpen()) {
+			$this->enter($scope ?? $this->scope?->get());
+			$this->functions->loadViews();
+		}
+	}
+
+	/** Where PostgreSQL may stream: whether a query has to be buffered, because it calls a function that may write. */
+	public function chooseBuffer(Statement $statement, Scope $scope): bool
+	{
+		$names = $statement->names();
+		if ($names === null) {
+			return false;
+		}
+		$this->enter($scope);
+		$effect = $this->functions->knownEffect($names);
+		if ($effect === null && $this->status->streaming?->isIdle()) {
+			$effect = $this->functions->effect($names);
+		}
+		unset($this->buffered[self::key($statement)]);
+		if ($effect === null || $effect === CallEffect::Reads) {
+			return false;
+		}
+		$this->buffered = array_slice($this->buffered, -self::TEXTS_TO_KEEP) + [self::key($statement) => true];
+		return true;
+	}
+
+	public function isBuffered(Statement $statement): bool
+	{
+		return $this->buffered !== [] && isset($this->buffered[self::key($statement)]);
+	}
+
+	/** Call this after each statement that was read, even if it has failed. */
+	public function ran(Statement $statement, bool $hasFailed): void
+	{
+		if ($statement->kind === StatementKind::Other || $statement->matches('/^set\b/')) {
+			$this->syntax = null;
+		}
+		// A query that has failed may have called a function that a migration is about to create.
+		if ($statement->mayDefineCode() || $statement->changesSchema() || ($hasFailed && $statement->names()?->calls)) {
+			$this->functions->forget();
+		}
+	}
+
+	private function ask(Statement $statement, QueryNames $names): CallEffect
+	{
+		if ($statement->asksAboutPrevious()) {
+			// Both our query and our transaction would change the answer.
+			return CallEffect::Reads;
+		}
+		if ($statement->precedesQuery() && $this->status->isOpen()) {
+			// Our query would take the snapshot too early.
+			$isHarmless = $names->calls === [] || $statement->matches('/\bread[\s_]+only\b/');
+			return $isHarmless ? CallEffect::Reads : CallEffect::Writes;
+		}
+		if ($this->searchTakesSnapshot() && $this->status->isOpen()) {
+			// A needless check travels with the COMMIT, whereas an early snapshot would give the job outdated rows.
+			return CallEffect::Writes;
+		}
+		return $this->functions->effect($names);
+	}
+
+	/** MySQL keeps its catalogue in InnoDB, and MariaDB does not. */
+	private function searchTakesSnapshot(): bool
+	{
+		return $this->raw->driver === 'mysql' && !$this->raw->session()->syntax->isMariaDb;
+	}
+
+	/** Statements between two jobs may bypass us, so each job asks again. */
+	private function enter(?Scope $scope): void
+	{
+		if ($scope === null || $scope !== $this->scope?->get()) {
+			$this->scope = $scope === null ? null : WeakReference::create($scope);
+			$this->syntax = null;
+			$this->functions->nextJob();
+		}
+	}
+
+	private static function key(Statement $statement): string
+	{
+		return hash('sha256', $statement->text->sql);
+	}
+}

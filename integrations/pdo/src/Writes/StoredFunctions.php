@@ -1,0 +1,156 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use RedisLock\Pdo\Dialect\Catalogue;
+
+/**
+ * Finds out whether a query runs a stored function that may write, directly or through other functions and views.
+ *
+ * @internal
+ */
+final class StoredFunctions
+{
+	/** It must stand on one line, because a comment can end with "for". */
+	private const NOT_LOCKING_CLAUSE = '(?<![\w$@.\x80-\xff])for +(no +key +)?update\b(*SKIP)(*FAIL)';
+
+	/**
+	 * These are searched in a function's comments and literals too. A literal may be run, and MySQL shows the code
+	 * without the escapes of its literals.
+	 */
+	private const WRITES = [
+		'mysql' => '/' . self::NOT_LOCKING_CLAUSE
+			. '|(?<![a-z_])((insert|replace)(?!\s*\()|update|delete|call|outfile|dumpfile|set\s+statement)\b/i',
+		'pgsql' => '/' . self::NOT_LOCKING_CLAUSE
+			. '|\b(insert|update|delete|merge|truncate|copy|execute|call|notify|create|alter|drop|refresh|grant|revoke'
+			. '|reassign|comment\s+on|security\s+label|import\s+foreign)\b/i',
+	];
+
+	/** Another session can create a view, or a function with the name of a built-in one. */
+	private const SECONDS_TO_KEEP = 60;
+
+	private const NAMES_TO_KEEP = 2000;
+
+	/** @var array<string, list<string>>|null the names of Catalogue::views(), by their lower case */
+	private ?array $views = null;
+
+	/** @var array<string, true> names that have no stored code, such as keywords and built-in functions */
+	private array $plain = [];
+
+	/** @var array<string, CallEffect> by the names in a query. It lasts for one job, because code can be replaced */
+	private array $effects = [];
+
+	private int $expiresAt = 0;
+
+	public function __construct(private readonly RawConnection $raw)
+	{
+	}
+
+	public function nextJob(): void
+	{
+		$this->effects = [];
+		if (hrtime()[0] >= $this->expiresAt || count($this->plain) > self::NAMES_TO_KEEP) {
+			$this->forget();
+		}
+	}
+
+	public function forget(): void
+	{
+		$this->views = null;
+		$this->plain = [];
+		$this->effects = [];
+		$this->expiresAt = hrtime()[0] + self::SECONDS_TO_KEEP;
+	}
+
+	/** Returns null if only the database can tell. */
+	public function knownEffect(QueryNames $names): ?CallEffect
+	{
+		if ($names->hasEscapedName) {
+			return CallEffect::Writes;
+		}
+		if ($this->views === null && $names->words !== []) {
+			return null;
+		}
+		$candidates = $this->candidates($names);
+		return $candidates === [[], []] ? CallEffect::Reads : $this->effects[serialize($candidates)] ?? null;
+	}
+
+	public function effect(QueryNames $names): CallEffect
+	{
+		if ($names->words !== []) {
+			$this->loadViews();
+		}
+		$effect = $this->knownEffect($names);
+		if ($effect === null) {
+			$candidates = $this->candidates($names);
+			$effect = $this->follow(...$candidates);
+			$this->effects = array_slice($this->effects, -self::NAMES_TO_KEEP) + [serialize($candidates) => $effect];
+		}
+		return $effect;
+	}
+
+	/**
+	 * @param list<string> $functions
+	 * @param list<string> $views
+	 */
+	private function follow(array $functions, array $views): CallEffect
+	{
+		$writes = false;
+		$needsCheckFirst = false;
+		$askedFunctions = [];
+		$askedViews = [];
+		while ($functions !== [] || $views !== []) {
+			$askedFunctions = [...$askedFunctions, ...$functions];
+			$askedViews = [...$askedViews, ...$views];
+			$rows = Catalogue::code($this->raw->pdo(), $functions, $views);
+			if ($rows === []) {
+				$this->plain += array_fill_keys($functions, true);
+				break;
+			}
+			// No rollback undoes what these write.
+			$needsCheckFirst = $needsCheckFirst || preg_grep('/^(setval$|dblink)/', $functions) !== [];
+			$this->loadViews();
+			$functions = [];
+			$views = [];
+			foreach ($rows as [$mayWrite, $code]) {
+				$names = QueryNames::inCode($code, $this->raw->driver);
+				$writes = $writes || $names->hasEscapedName
+					|| ($mayWrite && ($code === '' || preg_match(self::WRITES[$this->raw->driver], $code) !== 0));
+				$needsCheckFirst = $needsCheckFirst
+					|| ($this->raw->driver === 'pgsql' && preg_match('/search_path|\bset\s+schema\b/i', $code) === 1);
+				[$called, $read] = $this->candidates($names);
+				$functions = [...$functions, ...$called];
+				$views = [...$views, ...$read];
+			}
+			$functions = array_values(array_diff(array_unique($functions), $askedFunctions));
+			$views = array_values(array_diff(array_unique($views), $askedViews));
+		}
+		return match (true) {
+			!$writes => CallEffect::Reads,
+			$needsCheckFirst => CallEffect::WritesAfterCheck,
+			default => CallEffect::Writes,
+		};
+	}
+
+	/** @return array{list<string>, list<string>} the functions and the views that need a closer look */
+	private function candidates(QueryNames $names): array
+	{
+		return [
+			array_map(strval(...), array_keys(array_diff_key($names->calls, $this->plain))),
+			array_merge(...array_values(array_intersect_key($this->views ?? [], $names->words))),
+		];
+	}
+
+	public function loadViews(): void
+	{
+		if ($this->views === null) {
+			$views = [];
+			foreach (Catalogue::views($this->raw->pdo()) as $view) {
+				$views[strtolower($view)][] = $view;
+			}
+			$this->views = $views;
+		}
+	}
+}
