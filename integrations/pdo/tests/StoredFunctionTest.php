@@ -98,6 +98,9 @@ final class StoredFunctionTest extends StoryTestCase
 				'mysql', 'begin', ['once', "query: $limit SELECT 3 => 3", "$limit WRITE"], 'commit', 'successor',
 				"query: $limit SELECT 3 => 3", "$limit WRITE => rejected", 'committed => 1',
 			];
+			yield 'a script may keep one write out of the binary log' => [
+				'mysql', 'WRITE; SET STATEMENT sql_log_bin = 0 FOR WRITE', 'committed => 2',
+			];
 		}
 	}
 }

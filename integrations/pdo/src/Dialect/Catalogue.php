@@ -34,7 +34,10 @@ final class Catalogue
 		) LIMIT 1000000
 		SQL;
 
-	/** Of the built-in functions, only these write data, or run a query that is given as a text. */
+	/**
+	 * Of the built-in functions, only these write data, or run a query that is given as a text. pg_notify() stores
+	 * nothing, and a stale job needs it to return to Symfony's queue.
+	 */
 	private const CODE_OF_POSTGRESQL = <<<'SQL'
 		SELECT CASE
 			WHEN prokind = 'a' THEN (SELECT aggtransfn::text || '() ' || aggfinalfn::text || '()'
@@ -45,7 +48,7 @@ final class Catalogue
 			END, CASE WHEN provolatile = 'v' THEN 1 ELSE 0 END
 		FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_language l ON l.oid = prolang
 		WHERE proname = ANY (NAMES) AND CASE WHEN p.oid >= 16384 THEN provolatile = 'v' OR lanname <> 'c'
-			ELSE proname ~ '^(setval|pg_notify|lowrite|lo_(creat|from|import|put|truncate|unlink)|query_to_xml)' END
+			ELSE proname ~ '^(setval|lowrite|lo_(creat|from|import|put|truncate|unlink)|query_to_xml)' END
 		UNION SELECT pg_catalog.pg_get_viewdef(oid), 0 FROM pg_catalog.pg_class
 		WHERE relname = ANY (VIEWS) AND relkind = 'v' AND oid >= 16384
 		SQL;
@@ -69,7 +72,7 @@ final class Catalogue
 	public static function views(PDO $pdo): array
 	{
 		$query = self::isMySql($pdo) ? self::VIEWS_OF_MYSQL : sprintf(self::READABLE, self::VIEWS_OF_POSTGRESQL);
-		return array_map(strval(...), array_column(Sql::rowsBeforeQuery($pdo, $query), 0));
+		return array_map(strval(...), array_column(self::rows($pdo, $query), 0));
 	}
 
 	/**
@@ -96,8 +99,20 @@ final class Catalogue
 				$queries[] = str_replace('NAMES', self::isOneOf('TABLE_NAME', $views), self::VIEW_OF_MYSQL);
 			}
 		}
-		$rows = array_merge(...array_map(static fn (string $sql): array => Sql::rowsBeforeQuery($pdo, $sql), $queries));
+		$rows = array_merge(...array_map(static fn (string $sql): array => self::rows($pdo, $sql), $queries));
 		return array_map(static fn (array $row): array => [(bool) $row[1], (string) $row[0]], $rows);
+	}
+
+	/** @return list<list<string|int|null>> */
+	private static function rows(PDO $pdo, string $sql): array
+	{
+		$wasOpen = $pdo->inTransaction();
+		$rows = Sql::rowsBeforeQuery($pdo, $sql);
+		if (self::isMySql($pdo) && $pdo->inTransaction() && !$wasOpen) {
+			// Without autocommit, the query has begun a transaction, whose snapshot would be too early for the job.
+			Sql::run($pdo, MySql::ROLLBACK);
+		}
+		return $rows;
 	}
 
 	/** @param list<string> $names */

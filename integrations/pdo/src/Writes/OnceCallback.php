@@ -34,7 +34,7 @@ final class OnceCallback
 	 */
 	public static function refuseGenerator(mixed $result): mixed
 	{
-		if ($result instanceof Generator && self::hasWorkLeft($result)) {
+		if (self::hasWorkLeft($result)) {
 			throw new LogicException(
 				'The once() callback uses yield or returns a generator, whose code would never run. The ID has not '
 					. 'been recorded. Iterate over the generator inside the callback',
@@ -43,12 +43,14 @@ final class OnceCallback
 		return $result;
 	}
 
-	/** @param Generator<mixed, mixed> $generator */
-	private static function hasWorkLeft(Generator $generator): bool
+	private static function hasWorkLeft(mixed $result): bool
 	{
+		if (!$result instanceof Generator) {
+			return false;
+		}
 		try {
 			// Generator::valid() would start the generator. Reflection throws if it has finished.
-			$owner = (new ReflectionGenerator($generator))->getThis();
+			$owner = (new ReflectionGenerator($result))->getThis();
 		} catch (ReflectionException) {
 			return false;
 		}

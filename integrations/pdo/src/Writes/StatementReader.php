@@ -93,12 +93,20 @@ final class StatementReader
 		if ($effect === null && $this->status->streaming?->isIdle()) {
 			$effect = $this->functions->effect($names);
 		}
-		unset($this->buffered[self::key($statement)]);
-		if ($effect === null || $effect === CallEffect::Reads) {
-			return false;
+		if ($effect === CallEffect::Reads) {
+			unset($this->buffered[self::key($statement)]);
+		} elseif ($effect !== null) {
+			$this->buffered = array_slice($this->buffered, -self::TEXTS_TO_KEEP) + [self::key($statement) => true];
 		}
-		$this->buffered = array_slice($this->buffered, -self::TEXTS_TO_KEEP) + [self::key($statement) => true];
-		return true;
+		return $this->isBuffered($statement);
+	}
+
+	/** Whether chooseBuffer() needs a query of ours. */
+	public function hasToAsk(Statement $statement, Scope $scope): bool
+	{
+		$names = $statement->names();
+		$this->enter($scope);
+		return $names !== null && $this->functions->knownEffect($names) === null;
 	}
 
 	public function isBuffered(Statement $statement): bool
