@@ -9,14 +9,14 @@
 /* Names in php.ini that PHP ignores. They point into PHP's configuration, which never changes after the start. */
 static const char *misspelled_name, *misspelled_prefix;
 
-/* Whether the name begins as ours do, in any case, and also as redis_lock, redis.lock or redislok. */
+/* Whether the name begins as ours do, in any case, and also as redis_lock, redis.lock or redislok. Not redis.local. */
 static bool looks_like_ours(const char *name)
 {
 	if (strncasecmp(name, "redis", 5) != 0) {
 		return false;
 	}
 	name += 5 + strspn(name + 5, "_-.");
-	return strncasecmp(name, "loc", 3) == 0 || strncasecmp(name, "lok", 3) == 0;
+	return strncasecmp(name, "lok", 3) == 0 || (strncasecmp(name, "loc", 3) == 0 && strncasecmp(name, "loca", 4) != 0);
 }
 
 static bool looks_like_prefix(const char *name)
@@ -92,22 +92,16 @@ static zend_string *read_variable(const char *name)
 	return value;
 }
 
-/* Returns false after throwing. The message quotes no value, because a DSN may hold a password. */
-static bool tolerate_difference(const char *variable, const char *setting)
+/* A framework's console sets the variables for the CLI alone, but the command of "run" inherits them. */
+static bool is_below_console(void)
 {
-	/* A framework's console sets the variables for the CLI alone, but the command of "run" inherits them. */
 	zend_string *console = read_variable("REDISLOCK_CONSOLE");
 
-	if (console != NULL) {
-		zend_string_release(console);
-		return true;
+	if (console == NULL) {
+		return false;
 	}
-	zend_value_error(
-		"The environment variable %s differs from the setting %s, so the extension would not use the same "
-		"locks as the CLI and the polyfill. Add %s = \"${%s}\" to php.ini, pass the value to RedisLock\\Client, "
-		"or unset the variable",
-		variable, setting, setting, variable);
-	return false;
+	zend_string_release(console);
+	return true;
 }
 
 static const char *host_of(const rl_endpoint *endpoint)
@@ -170,7 +164,13 @@ bool php_redislock_check_servers_setting(const php_redislock_servers *list)
 		const bool differs = ZSTR_LEN(variable) > 0 && !names_same_servers(variable, list);
 
 		zend_string_release(variable);
-		if (differs && !tolerate_difference("REDISLOCK_SERVERS", "redislock.servers")) {
+		if (differs && !is_below_console()) {
+			/* The message quotes no DSN, which may hold a password. */
+			zend_value_error(
+				"The environment variable REDISLOCK_SERVERS differs from the setting redislock.servers, "
+				"so the extension would not use the same locks as the CLI and the polyfill. Add "
+				"redislock.servers = \"${REDISLOCK_SERVERS}\" to php.ini, or the DSN itself if an FPM pool or a .env "
+				"file sets that variable. You can also pass the DSN to RedisLock\\Client, or unset the variable");
 			return false;
 		}
 	}
@@ -188,10 +188,18 @@ bool php_redislock_check_prefix_setting(void)
 	zend_string *variable = read_variable("REDISLOCK_PREFIX");
 
 	if (variable != NULL) {
-		const bool differs = strcmp(ZSTR_VAL(variable), REDISLOCK_G(prefix)) != 0;
+		const bool is_refused = strcmp(ZSTR_VAL(variable), REDISLOCK_G(prefix)) != 0 && !is_below_console();
 
+		if (is_refused) {
+			/* Advise the value itself, because "${REDISLOCK_PREFIX}" is a valid, empty prefix wherever it is unset. */
+			zend_value_error(
+				"The environment variable REDISLOCK_PREFIX differs from the setting redislock.prefix, so "
+				"the extension would not use the same locks as the CLI and the polyfill. Add redislock.prefix = "
+				"\"%s\" to php.ini, pass the prefix to RedisLock\\Client, or unset the variable",
+				ZSTR_VAL(variable));
+		}
 		zend_string_release(variable);
-		if (differs && !tolerate_difference("REDISLOCK_PREFIX", "redislock.prefix")) {
+		if (is_refused) {
 			return false;
 		}
 	}

@@ -82,7 +82,7 @@ final class SettingChecks
 		} finally {
 			restore_error_handler();
 		}
-		preg_match_all('~^(?:\xef\xbb\xbf)?\h*+\Kredis[_.-]*+lo[ck][\w.-]*+~im', $text, $found);
+		preg_match_all('~^(?:\xef\xbb\xbf)?\h*+\Kredis[_.-]*+lo(?:k|c(?!a))[\w.-]*+~im', $text, $found);
 		return $found[0];
 	}
 }

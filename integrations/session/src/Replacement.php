@@ -10,9 +10,9 @@ use WeakMap;
 /**
  * Notices that another session handler has replaced the LockingHandler, which PHP does not tell the old handler.
  *
- * The extension calls registered() and started(), so we refuse exactly those sessions that start without the lock. On
- * the polyfill, or inside a decorator, we can only refuse the call that makes PHP drop the handler. Whatever is not
- * refused is logged at the end of the request.
+ * The extension calls registered() and started(), so we can refuse a session that starts without the lock. On the
+ * polyfill, or inside a decorator, we can only refuse the call that makes PHP drop the handler. If no session of a
+ * request has had a lock, and none was refused, we log that at its end.
  *
  * @internal
  */
@@ -119,7 +119,7 @@ final class Replacement
 			self::$isReported = true;
 			error_log(
 				'redislock/session: the application has replaced the session handler, so its sessions have no lock. '
-					. "Wrap the application's handler in a LockingHandler, and register that one last",
+					. "Wrap the application's handler in a LockingHandler, and register only that one",
 			);
 		}
 	}

@@ -41,6 +41,7 @@ $both = "redislock.servers = \"\${REDISLOCK_SERVERS}\"\nredislock.prefix = \"\${
 $correct = [
 	'no setting' => [''],
 	'a comment and other settings' => ["; redislock.server = a\nredislock.timeout = 2\nredis.session.lock_expire = 1"],
+	"another extension's setting" => ['redis.local_cache = 1'],
 	'a former setting' => ['redislock.quorum_max_ttl = 60'],
 	'localhost on purpose' => ["redislock.servers = \"redis://127.0.0.1:6379\"\nredislock.future = 1"],
 	'arguments' => ["redislock.server = a\nredislock.prefx = a", $variables, $own],
@@ -65,7 +66,7 @@ if (on_polyfill()) {
 	$refuses($servers, $create($named, ['REDISLOCK_SERVERS' => "$shared/1"]), 'another database');
 	$refuses($servers, $create($named, ['REDISLOCK_SERVERS' => 'nonsense://']), 'an invalid variable');
 	$refuses($servers, $create('', [], "\$_ENV['REDISLOCK_SERVERS'] = '$shared'; new RedisLock\Client()"), '.env');
-	$refuses('Add redislock.prefix = "${REDISLOCK_PREFIX}"', $create($named, $variables), 'another prefix');
+	$refuses('Add redislock.prefix = "shop:"', $create($named, $variables), 'another prefix');
 
 	$set = "ini_set('redislock.servers', '$shared'); new RedisLock('a')";
 	same('created', $create('redislock.server = a', ['REDISLOCK_SERVERS' => $shared], $set), 'ini_set()');
@@ -77,4 +78,4 @@ if (on_polyfill()) {
 unlink($file);
 done();
 --EXPECTREGEX--
-(33|polyfill: 25) checks passed
+(34|polyfill: 26) checks passed
