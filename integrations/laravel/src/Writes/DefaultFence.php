@@ -1,0 +1,111 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Writes;
+
+use Closure;
+use Illuminate\Database\Connection;
+use PDOException;
+use RedisLock\Laravel\Support\Environment;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Unfenced;
+use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Writes\RawConnection;
+use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Pdo\Writes\Statement;
+use RedisLock\Pdo\Writes\StatementKind;
+use WeakMap;
+use WeakReference;
+
+/**
+ * Lets a job that is only fenced by default go on in a database where it cannot claim, such as that of a tenant without
+ * the fence table. The job may have paid by then, so in production that session counts as an unfenced connection.
+ *
+ * @internal
+ */
+final class DefaultFence
+{
+	/** @var WeakMap<Claim, true>|null */
+	private static ?WeakMap $claims = null;
+
+	/** Whether the session can claim. It is null until we have asked, and again after a change that may affect it. */
+	private ?bool $canClaim = null;
+
+	private bool $hasSwitchedSchema = false;
+
+	/** @param WeakReference<Connection> $db */
+	public function __construct(private readonly WeakReference $db, private readonly RawConnection $raw)
+	{
+	}
+
+	/** Marks the claim of a job that has not asked for fenced writes. */
+	public static function add(Claim $claim): void
+	{
+		if (!Environment::isDevelopment()) {
+			self::$claims ??= new WeakMap();
+			self::$claims[$claim] = true;
+		}
+	}
+
+	/** As TableAccess::obstacle(). */
+	public function obstacle(): ?CannotFenceException
+	{
+		$db = $this->db->get();
+		$obstacle = $db === null ? null : TableAccess::obstacle($db, $this->raw);
+		$this->canClaim = $obstacle === null;
+		return $obstacle;
+	}
+
+	/**
+	 * @template T
+	 * @param Closure(): T $send passes the statement to the FencedConnection
+	 * @return T
+	 */
+	public function run(string $sql, Closure $send): mixed
+	{
+		$db = self::$claims === null ? null : $this->db->get();
+		if ($db === null || !self::appliesTo($db)) {
+			return $send();
+		}
+		$statement = Statement::of($sql, $this->raw->pdo());
+		if ($statement->changesSchema() && !$statement->isScript()) {
+			$this->hasSwitchedSchema = true;
+			$this->canClaim = null;
+			return $send();
+		}
+		if ($this->canClaim === null && $this->mayClaim($statement)) {
+			try {
+				$this->obstacle();
+			} catch (PDOException) {
+				// The statement meets the same error, and Laravel can then reconnect.
+			}
+		}
+		if ($this->canClaim !== false) {
+			return $send();
+		}
+		UnfencedWrites::guard($db, $sql);
+		return Unfenced::run($send);
+	}
+
+	/** A schema or a read-only mode may have ended with the transaction. */
+	public function afterTransaction(): void
+	{
+		if ($this->hasSwitchedSchema || $this->canClaim === false) {
+			$this->canClaim = null;
+		}
+	}
+
+	private static function appliesTo(Connection $db): bool
+	{
+		$claims = Scope::claimsOn(ConnectionName::of($db));
+		return $claims !== [] && array_filter($claims, static fn (Claim $one): bool => !isset(self::$claims[$one])) === [];
+	}
+
+	/** Our question must not take the snapshot of a transaction whose isolation level is still to be set. */
+	private function mayClaim(Statement $statement): bool
+	{
+		return !in_array($statement->kind, [StatementKind::Commit, StatementKind::Rollback], true)
+			&& !($statement->precedesSnapshot() && $this->raw->inTransaction());
+	}
+}

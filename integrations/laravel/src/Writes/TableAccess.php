@@ -1,0 +1,135 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Writes;
+
+use Illuminate\Database\Connection;
+use Illuminate\Database\DatabaseManager;
+use Illuminate\Support\Facades\DB;
+use InvalidArgumentException;
+use PDO;
+use PDOException;
+use RedisLock\Laravel\Support\DatabaseConnections;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Writes\RawConnection;
+use ReflectionMethod;
+
+/**
+ * Finds out whether a connection can write to its fence table, before that matters. A job's first query may only follow
+ * a payment, which each retry would repeat.
+ *
+ * @internal
+ */
+final class TableAccess
+{
+	/** By driver: the codes for a missing permission, and for a read-only transaction, session or server. */
+	private const DENIED = ['pgsql' => ['42501', '25006'], 'mysql' => [1142, 1143, 1290, 1792, 1836], 'sqlite' => [8]];
+
+	private const SAVEPOINT = 'SAVEPOINT redislock_access';
+
+	/** @var array<string, true> the tables that this process has found, so that later jobs need not look */
+	private static array $found = [];
+
+	/**
+	 * Call this before a job starts, while its scope is open. Any other failure is left to the job's first query,
+	 * because the job may need no database, or choose its tenant later.
+	 *
+	 * @param bool $isByDefault the job has not asked for fenced writes
+	 * @throws CannotFenceException
+	 */
+	public static function require(string $name, bool $isByDefault): void
+	{
+		$db = DatabaseConnections::open()[$name] ?? null;
+		$isConnected = $db?->getRawPdo() instanceof PDO;
+		$place = serialize([$name, array_filter((array) config("database.connections.$name"), is_scalar(...))]);
+		if (isset(self::$found[$place]) && !($isByDefault && $isConnected)) {
+			return;
+		}
+		try {
+			// Connecting now would tie the job to the current settings, although it may still choose a tenant there.
+			if ($isConnected || !self::isUsableInNewSession($name)) {
+				self::check(DB::connection($name), $isByDefault);
+			}
+			self::$found[$place] = true;
+		} catch (PDOException | InvalidArgumentException) {
+			DatabaseConnections::reconnectLost(...array_values(DatabaseConnections::open()));
+		}
+	}
+
+	/**
+	 * Returns the reason why the session cannot claim, or null. It leaves an open transaction usable.
+	 *
+	 * @throws PDOException for any other error
+	 */
+	public static function obstacle(Connection $db, RawConnection $raw): ?CannotFenceException
+	{
+		$table = Databases::fenceTable($db);
+		$quoted = $db->getQueryGrammar()->wrapTable(substr($table, strlen($db->getTablePrefix())));
+		$isAbortable = $raw->driver === 'pgsql' && $raw->inTransaction();
+		try {
+			if ($isAbortable) {
+				$raw->pdo()->exec(self::SAVEPOINT);
+			}
+			$raw->pdo()->exec("UPDATE $quoted SET fence = fence WHERE 1 = 0");
+			return null;
+		} catch (PDOException $problem) {
+			return self::explain($problem, $raw, $table);
+		} finally {
+			if ($isAbortable) {
+				$raw->sendIfPossible(['ROLLBACK TO ' . self::SAVEPOINT, 'RELEASE ' . self::SAVEPOINT]);
+			}
+		}
+	}
+
+	private static function explain(PDOException $problem, RawConnection $raw, string $table): CannotFenceException
+	{
+		$explained = $raw->missingOr($problem);
+		if ($explained instanceof CannotFenceException) {
+			return $explained;
+		}
+		if (!in_array($problem->errorInfo[$raw->driver === 'pgsql' ? 0 : 1] ?? null, self::DENIED[$raw->driver], true)) {
+			throw $problem;
+		}
+		return new CannotFenceException(
+			"Fenced cannot write to the table $table, because the database, its user or the open transaction is "
+				. 'read-only. Grant SELECT, INSERT and UPDATE on that table. If the code under the lock only reads, '
+				. 'call fenceWrites(false) on its Fenced object',
+			0,
+			$problem,
+		);
+	}
+
+	private static function check(Connection $db, bool $isByDefault): void
+	{
+		$db->reconnectIfMissingConnection();
+		PdoSwitch::on($db);
+		$pdo = $db->getPdo();
+		if (!$pdo instanceof FencedPdo) {
+			return;
+		}
+		// The query would take the snapshot of a caller's transaction, or discard the rows that PostgreSQL streams.
+		if ($pdo->inner->inTransaction() && (!$isByDefault || $pdo->fenced->raw->mayStream)) {
+			return;
+		}
+		$pdo->refuseOwnStatementClass();
+		$obstacle = $pdo->defaultFence->obstacle();
+		if ($obstacle !== null) {
+			throw $obstacle;
+		}
+	}
+
+	/** This session lacks what listeners do to the application's connection, so only a success is final. */
+	private static function isUsableInNewSession(string $name): bool
+	{
+		$db = (new ReflectionMethod(DatabaseManager::class, 'makeConnection'))->invoke(DB::getFacadeRoot(), $name);
+		try {
+			self::check($db, isByDefault: true);
+			return true;
+		} catch (CannotFenceException) {
+			return false;
+		} finally {
+			$db->disconnect();
+		}
+	}
+}

@@ -1,0 +1,89 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Writes;
+
+use Closure;
+use Illuminate\Database\Connection;
+use RedisLock\Laravel\Checkpoint\Checkpoints;
+use RedisLock\Laravel\Fences;
+use RedisLock\Laravel\Support\Environment;
+use RedisLock\Laravel\Support\Reporter;
+use RedisLock\LostException;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Unfenced;
+use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Pdo\Writes\StatementKind;
+use RedisLock\Worker\Report;
+
+/**
+ * Guards the writes that fenced code makes where no fence table checks them.
+ *
+ * In production, a refusal could come after a payment and lose its record, so Redis confirms the lock instead. That
+ * leaves a moment between the answer and the write, which is why development refuses a write that can overwrite.
+ *
+ * @internal
+ */
+final class UnfencedWrites
+{
+	private const PROBLEM = 'Code under Fenced writes on the connection "%s", which is not fenced';
+
+	private const REMEDY = 'Create the fence table there, and list that connection with the default one in '
+		. 'redislock.fence_connections, or in fenceWrites() if you call it. If the write needs no protection, list its '
+		. 'table in redislock.unfenced_tables, or wrap it in Unfenced::run().';
+
+	/** Matches all but a plain INSERT, which overwrites nothing, and is how logs are written. */
+	private const OVERWRITES = '/^(?!insert\b)|\b(update|delete|replace(?!\s*\())\b/';
+
+	/** @var list<object> the connections of the running fencedTransaction() calls, which check the token themselves */
+	private static array $checked = [];
+
+	/**
+	 * @template T
+	 * @param Closure(): T $work
+	 * @return T
+	 */
+	public static function checkedOn(object $db, Closure $work): mixed
+	{
+		self::$checked[] = $db;
+		try {
+			return $work();
+		} finally {
+			array_splice(self::$checked, (int) array_search($db, self::$checked, true), 1);
+		}
+	}
+
+	public static function beforeStatement(Connection $db, string $sql): void
+	{
+		$isUnfenced = Scope::claimsOn(ConnectionName::of($db)) === [] && !in_array($db, self::$checked, true);
+		if ($isUnfenced && Scope::claimsOf(Scope::on(null)) !== []) {
+			self::guard($db, $sql);
+		}
+	}
+
+	public static function guard(Connection $db, string $sql): void
+	{
+		$statement = OtherStatement::read($db, $sql);
+		if (!OtherStatement::mayChangeData($db, $statement)) {
+			return;
+		}
+		$overwrites = $statement->kind === StatementKind::Write && $statement->matches(self::OVERWRITES);
+		$name = ConnectionName::of($db);
+		// A once() of its own on that connection is what our other messages advise.
+		if ($overwrites && !CallbackWatcher::covers($db)) {
+			$problem = sprintf(self::PROBLEM, $name);
+			if (Environment::isDevelopment()) {
+				throw new CannotFenceException("$problem. " . self::REMEDY);
+			}
+			Unfenced::run(static fn () => Reporter::log(new Report('unfenced-write', $problem, self::REMEDY)));
+		}
+		if (!Fences::confirm(Scope::claimsOf(Scope::on(null)))) {
+			// A checkpoint spares catch blocks, which may still add a line to their own log.
+			Checkpoints::reach();
+			if ($overwrites) {
+				throw new LostException("The lock was lost before a write on the unfenced connection \"$name\"");
+			}
+		}
+	}
+}
