@@ -3,14 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Reload;
 
-use Closure;
-use Illuminate\Contracts\Events\Dispatcher;
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Connection;
-use Illuminate\Database\Events\ConnectionEstablished;
-use Illuminate\Database\Events\QueryExecuted;
-use Illuminate\Queue\CallQueuedHandler;
-use Illuminate\Queue\Jobs\Job as BaseJob;
 use Illuminate\Support\ConfigurationUrlParser;
 use PDO;
 use RedisLock\Laravel\Support\CallStack;
@@ -62,11 +56,7 @@ final class Origin
 
 	private function __construct(Connection $db)
 	{
-		static $watched = new WeakMap();
-		if (!isset($watched[$db])) {
-			$watched[$db] = true;
-			$db->beforeExecuting(self::beforeStatement(...));
-		}
+		self::watch($db);
 		$this->name = (string) $db->getConfig('name');
 		$this->isDirect = str_ends_with((string) $db->getName(), '::direct');
 		$this->settings = $this->currentSettings();
@@ -75,24 +65,39 @@ final class Origin
 			|| preg_match('/^$|:memory:|mode=memory/', (string) $db->getDatabaseName()) === 1;
 	}
 
-	/** @return Closure(mixed): void call it with each job, just before Laravel restores its models */
-	public static function recorder(Dispatcher $events): Closure
+	/**
+	 * Call it while Laravel restores a model of the job. A job can choose its tenant while it is unserialized.
+	 *
+	 * @return array<string, self> the origin of that model, by the name of its connection
+	 */
+	public static function record(Job $job, Connection $db): array
 	{
-		$isWatching = false;
-		return static function (mixed $job) use ($events, &$isWatching): void {
-			if ($job instanceof Job && Payload::mayNameModels($job)) {
-				self::$jobs ??= new WeakMap();
-				self::$jobs[$job] = array_map(static fn ($db) => new self($db), DatabaseConnections::open());
-				if (!$isWatching) {
-					$isWatching = true;
-					$events->listen(QueryExecuted::class, self::noticeStatement(...));
-					$events->listen(ConnectionEstablished::class, self::noticeConnection(...));
-				}
-			}
-		};
+		self::$jobs ??= new WeakMap();
+		$name = (string) $db->getNameWithReadWriteType();
+		if (!isset(self::$jobs[$job])) {
+			self::$jobs[$job] = array_map(static fn ($one) => new self($one), DatabaseConnections::open());
+		} elseif (isset(self::$jobs[$job][$name]) && !self::$jobs[$job][$name]->matches($db)) {
+			self::$jobs[$job][$name] = new self($db);
+		}
+		return [$name => self::$jobs[$job][$name] ??= new self($db)];
 	}
 
-	/** @return array<string, self> by the name of the connection. Empty without events, as under Event::fake() */
+	public static function recorder(): \Closure
+	{
+		return static fn () => \RedisLock\Laravel\Checkpoint\Hooks::beforeRestoring();
+	}
+
+	public static function noticeConnection(Connection $db): void
+	{
+		$job = count(self::$jobs ?? []) === 0 ? null : CallStack::find(Job::class, 'fire');
+		if ($job !== null && isset(self::$jobs[$job])) {
+			$origin = self::$jobs[$job][(string) $db->getNameWithReadWriteType()] ??= new self($db);
+			self::watch($db);
+			$origin->wasLeft = $origin->wasLeft || !$origin->matches($db);
+		}
+	}
+
+	/** @return array<string, self> by the name of the connection */
 	public static function of(Job $job): array
 	{
 		return self::$jobs[$job] ?? [];
@@ -104,7 +109,9 @@ final class Origin
 	 */
 	public function hasSameSettings(): bool
 	{
-		return self::address($this->currentSettings()) === self::address($this->settings);
+		$current = $this->currentSettings();
+		// The first comparison is instant while the two share their memory.
+		return $current === $this->settings || self::address($current) === self::address($this->settings);
 	}
 
 	/** @param bool $isRestored false: a model may have been read while the job was elsewhere */
@@ -136,10 +143,22 @@ final class Origin
 		return $db !== null && self::stateOf($db) === $this->state ? $db : null;
 	}
 
+	private static function watch(Connection $db): void
+	{
+		static $watched = new WeakMap();
+		if (!isset($watched[$db])) {
+			$watched[$db] = true;
+			$db->beforeExecuting(self::beforeStatement(...));
+		}
+	}
+
 	/** Records the current schema before a statement switches it. Only a job that does so pays for this query. */
 	private static function beforeStatement(mixed $sql, mixed $bindings, Connection $db): void
 	{
-		foreach (preg_match(self::SWITCH, $sql) === 1 ? self::$jobs ?? [] : [] as $origins) {
+		if (preg_match(self::SWITCH, $sql) !== 1) {
+			return;
+		}
+		foreach (self::$jobs ?? [] as $origins) {
 			$origin = $origins[(string) $db->getNameWithReadWriteType()] ?? null;
 			if ($origin !== null && !($origin->wasLeft = $origin->wasLeft || !$origin->matches($db))) {
 				// Use SHOW in a PostgreSQL transaction, because a SELECT or a real PREPARE would fix its isolation
@@ -148,6 +167,8 @@ final class Origin
 				$origin->schema ??= self::ask($db, $db->getDriverName() === 'pgsql' ? $path : 'select database()');
 			}
 		}
+		self::$switches ??= new WeakMap();
+		self::$switches[$db] = (int) hrtime(true);
 	}
 
 	/** @return array{string, string}|null as $schema. The application's query log and listeners do not see it */
@@ -159,36 +180,10 @@ final class Origin
 		}, report: false);
 	}
 
-	private static function noticeStatement(QueryExecuted $query): void
-	{
-		if (preg_match(self::SWITCH, $query->sql) === 1) {
-			self::$switches ??= new WeakMap();
-			self::$switches[$query->connection] = (int) hrtime(true);
-		}
-	}
-
-	private static function noticeConnection(ConnectionEstablished $event): void
-	{
-		$job = CallStack::find(Job::class, 'fire');
-		if ($job === null || !isset(self::$jobs[$job])) {
-			return;
-		}
-		$name = (string) $event->connection->getNameWithReadWriteType();
-		$origin = self::$jobs[$job][$name] ?? null;
-		// A job can also choose its tenant while it is unserialized.
-		$handler = $job instanceof BaseJob ? $job->getResolvedJob() : null;
-		$isRestoring = $handler instanceof CallQueuedHandler
-			&& $handler !== CallStack::find(CallQueuedHandler::class, 'dispatchThroughMiddleware');
-		if ($origin === null || $isRestoring) {
-			self::$jobs[$job] = [$name => new self($event->connection)] + self::$jobs[$job];
-		} elseif (!$origin->matches($event->connection)) {
-			$origin->wasLeft = true;
-		}
-	}
-
 	/** @return array<string, mixed> */
 	private function currentSettings(): array
 	{
+		// Not the facade, which keeps the old repository if a tenant binds its own.
 		return config('database.connections')[$this->name] ?? [];
 	}
 
@@ -205,6 +200,10 @@ final class Origin
 	 */
 	private static function address(array $settings): array
 	{
-		return array_map(static fn (string $key): mixed => $settings[$key] ?? null, self::ADDRESS);
+		$address = [];
+		foreach (self::ADDRESS as $key) {
+			$address[] = $settings[$key] ?? null;
+		}
+		return $address;
 	}
 }

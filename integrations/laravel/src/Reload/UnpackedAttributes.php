@@ -1,0 +1,110 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Reload;
+
+use Illuminate\Database\Eloquent\Model;
+use Illuminate\Events\Dispatcher;
+
+/**
+ * Adds and removes the attributes that a model has unpacked from a JSON column, because its save() writes all of them
+ * back. Other attributes that only one version of a model has stay as they are. They come from a partial select, a
+ * join, an aggregate or the application.
+ *
+ * @internal
+ */
+final class UnpackedAttributes
+{
+	public function __construct(
+		private readonly Model $model,
+		private readonly Model $fresh,
+		private readonly CurrentRows $rows,
+	) {
+	}
+
+	/**
+	 * @param bool $isRestored the queue has read the model, and so with all its columns
+	 * @return list<array-key> the removed attributes that may not have been unpacked, because the model hides its JSON
+	 */
+	public function update(bool $isRestored): array
+	{
+		$attributes = $this->model->getAttributes();
+		$original = $this->model->getRawOriginal();
+		$new = array_diff_key($this->fresh->getAttributes(), $attributes, $original);
+		$gone = array_diff_key($attributes, $this->fresh->getAttributes());
+		if ($gone === [] && $new === []) {
+			return [];
+		}
+		$unsure = [];
+		if ($this->hidesColumn()) {
+			$isStored = static fn (int|string $name): bool => array_key_exists($name, $original)
+				&& preg_match('/_(count|exists|sum|avg|min|max)(_|$)/', (string) $name) !== 1;
+			$gone = $unsure = array_filter($gone, $isStored, ARRAY_FILTER_USE_KEY);
+		} else {
+			$old = $this->withOldJson($gone + ($isRestored ? [] : $new));
+			$gone = array_intersect_key($gone, $old ?? []);
+			$new = $isRestored ? $new : array_diff_key($new, $old ?? $new);
+		}
+		if ($new !== [] || $gone !== []) {
+			$original = array_diff_key($original, $gone) + array_intersect_key($this->fresh->getRawOriginal(), $new);
+			$this->model->setRawAttributes($original)->syncOriginal();
+			$this->model->setRawAttributes(array_diff_key($attributes, $gone) + $new);
+		}
+		return array_keys($unsure);
+	}
+
+	/** Whether the model keeps no trace of a column, as one does that unpacks it and packs it again for each save. */
+	private function hidesColumn(): bool
+	{
+		$events = $this->model::getEventDispatcher();
+		$class = $this->model::class;
+		$listeners = $events instanceof Dispatcher ? $events->getRawListeners() : [];
+		$key = RowKey::values($this->fresh);
+		if (!isset($listeners["eloquent.retrieved: $class"], $listeners["eloquent.saving: $class"]) || $key === []) {
+			return false;
+		}
+		$read = fn (): array => (array) $this->fresh->newModelQuery()->where($key)->toBase()->first();
+		$kept = $this->fresh->getRawOriginal();
+		foreach ($this->rows->read($this->model, $read, isRestored: true)[0] ?? [] as $column => $value) {
+			$isEmptied = !isset($kept[$column]) && is_string($value) && is_array(json_decode($value, true));
+			if ($isEmptied || !array_key_exists($column, $kept)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/**
+	 * Asks the model which attributes it makes from its old JSON, by reading its row with that JSON. A key in the JSON
+	 * alone proves nothing, because the JSON can be a visitor's text.
+	 *
+	 * @param array<mixed> $names the attributes in question, as keys
+	 * @return array<mixed>|null null if no JSON that has changed names one of them
+	 */
+	private function withOldJson(array $names): ?array
+	{
+		$mentions = static fn (mixed $text): bool => is_string($text)
+			&& array_intersect_key((array) json_decode($text, true), $names) !== [];
+		$current = $this->fresh->getRawOriginal();
+		$texts = array_filter(
+			array_intersect_key($this->model->getRawOriginal(), $current),
+			static fn (mixed $old, int|string $column): bool => $old !== $current[$column]
+				&& ($mentions($old) || $mentions($current[$column])),
+			ARRAY_FILTER_USE_BOTH,
+		);
+		$key = RowKey::values($this->fresh);
+		if ($texts === [] || $key === []) {
+			return null;
+		}
+		return $this->rows->read($this->model, function () use ($texts, $key): ?array {
+			$query = $this->fresh->newModelQuery()->where($key)->select('*');
+			foreach ($texts as $column => $text) {
+				// Of two columns with one name, PDO keeps the last.
+				// @phpstan-ignore argument.type (the name is that of a column, and is quoted)
+				$query->selectRaw('? as ' . $query->getQuery()->getGrammar()->wrap((string) $column), [$text]);
+			}
+			return $query->first()?->getAttributes();
+		}, isRestored: true)[0] ?? null;
+	}
+}

@@ -1,0 +1,79 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Reload;
+
+use Illuminate\Database\Eloquent\Model;
+use Illuminate\Database\Eloquent\ModelNotFoundException;
+use RuntimeException;
+
+/**
+ * Handles the models that Laravel may have restored without our seeing it. The job may just as well want their old
+ * values, so we do not guess: they are compared with their rows, and a difference fails the attempt before it begins.
+ *
+ * @internal
+ */
+final class UnseenModels
+{
+	/** @param bool $hasGap the job may have been unserialized while nobody was watching */
+	public function __construct(
+		private readonly JobGraph $graph,
+		private readonly Restorations $seen,
+		private readonly bool $hasGap,
+	) {
+	}
+
+	public function mayBeRestored(Model $model): bool
+	{
+		$holder = $this->graph->holders[spl_object_id($model)] ?? null;
+		$variable = $this->graph->variables[spl_object_id($model)] ?? null;
+		if ($holder === null || $model->wasRecentlyCreated) {
+			return false;
+		}
+		if ($this->hasGap && !isset($this->seen->given[$holder])) {
+			return $variable !== null || !Restorer::queuesAsUsual($holder);
+		}
+		// An own method can take the model from a cache, and then uses no connection.
+		return $variable !== null && !Restorer::restoresAsUsual($holder)
+			&& (!isset($this->seen->identifiers[$holder]) || isset($this->seen->identifiers[$holder][$variable]));
+	}
+
+	/**
+	 * @param array<int, Model> $models by object ID
+	 * @throws RuntimeException if one of them is outdated
+	 */
+	public function compare(array $models, CurrentRows $rows): void
+	{
+		$groups = [];
+		foreach ($models as $id => $model) {
+			$isMember = isset($this->graph->memberships[$id]);
+			$list = $isMember ? spl_object_id($this->graph->memberships[$id][0][0]) : $id;
+			if (RowKey::of($model) !== null) {
+				$groups["$list " . $model::class . " {$model->getConnectionName()}"][] = $model;
+			}
+		}
+		foreach ($groups as $group) {
+			$first = $group[0];
+			$holder = $this->graph->holders[spl_object_id($first)] ?? null;
+			$value = isset($this->graph->memberships[spl_object_id($first)]) ? $first->newCollection($group) : $first;
+			try {
+				$found = $rows->read($first, static fn (): object => Restorer::roundTrip($holder, $value))[0] ?? $group;
+			} catch (ModelNotFoundException) {
+				$found = [];
+			}
+			$current = collect($found)->keyBy(static fn (Model $one): string => (string) RowKey::of($one));
+			$merge = new Merge($rows);
+			foreach ($group as $model) {
+				$fresh = $current[(string) RowKey::of($model)] ?? null;
+				if ($fresh === null || $merge->model($model, $fresh)) {
+					throw new RuntimeException(sprintf(
+						'A %s of this job differs from the database, and Fenced cannot tell whether the queue has restored '
+							. 'it or the job wants its old values. Pass its ID to the job, and load it in handle()',
+						$model::class,
+					));
+				}
+			}
+		}
+	}
+}
