@@ -82,11 +82,6 @@ final class Origin
 		return [$name => self::$jobs[$job][$name] ??= new self($db)];
 	}
 
-	public static function recorder(): \Closure
-	{
-		return static fn () => \RedisLock\Laravel\Checkpoint\Hooks::beforeRestoring();
-	}
-
 	public static function noticeConnection(Connection $db): void
 	{
 		$job = count(self::$jobs ?? []) === 0 ? null : CallStack::find(Job::class, 'fire');
