@@ -61,7 +61,7 @@ final class FencedTest extends QueueTestCase
 		$this->assertSame(1, $this->jobsInQueue());
 		$lock->release();
 		$this->worker('--tries=9', '--max-jobs=1');
-		$this->assertHeard('begun', 'a', 2);
+		$this->assertHeard('begun', 'a', 1);
 		$this->assertGreaterThan($lock->fence(), $this->assertHeard('fence', 'a')['fence']);
 		$this->assertHeard('done', 'a');
 	}
@@ -157,6 +157,7 @@ final class FencedTest extends QueueTestCase
 	{
 		$this->useQueue($queue);
 		$job = new FencedJob('a', [['hang']]);
+		$job->grace = 1;
 		$job->expireAfter = 1;
 		dispatch($job);
 		$this->worker('--max-jobs=1', '--tries=1');
@@ -172,6 +173,7 @@ final class FencedTest extends QueueTestCase
 	public function testAWorkerThatStandsStillIsReplaced(): void
 	{
 		$job = new FencedJob('a', [['hang']]);
+		$job->grace = 1;
 		$job->expireAfter = 1;
 		dispatch($job);
 		$worker = $this->worker('--max-jobs=1', '--tries=1', '--timeout=1000');
@@ -190,6 +192,7 @@ final class FencedTest extends QueueTestCase
 	public function testTheLeaseIsRenewedUntilTheTimeout(): void
 	{
 		$job = new FencedJob('a', [['hang']]);
+		$job->grace = 1;
 		$job->expireAfter = 1;
 		$job->timeout = 1;
 		dispatch($job);
@@ -540,8 +543,8 @@ final class FencedTest extends QueueTestCase
 		try {
 			(new Fenced('a'))->handle(new \stdClass(), fn () => null);
 			$this->fail('it was taken');
-		} catch (LogicException $problem) {
-			$this->assertStringContainsString('InteractsWithQueue', $problem->getMessage());
+		} catch (\RedisLock\NotAcquiredException $problem) {
+			$this->assertStringContainsString('running synchronously', $problem->getMessage());
 		}
 		$this->useEnvironment('production');
 		$this->expectException(LogicException::class);

@@ -121,11 +121,16 @@ final class LostLockTest extends QueueTestCase
 	#[TestWith(['Artisan::call'])]
 	#[TestWith(['another command'])]
 	#[TestWith(['never'])]
+	#[TestWith(['by default'])]
 	public function testWhereOnlyCheckpointsStopAJob(string $where): void
 	{
 		$job = new FencedJob('a', [['outliveLock', 'sayFence']]);
 		$job->expireAfter = 3;
-		$job->grace = $where === 'never' ? INF : 0;
+		$job->grace = match ($where) {
+			'never' => INF,
+			'by default' => null,
+			default => 0,
+		};
 		$caller = static fn () => dispatch_sync($job);
 		dispatch($where === 'sync in a worker' ? $caller : $job);
 		$process = match ($where) {

@@ -42,7 +42,6 @@ final class MigratingJobTest extends DatabaseTestCase
 
 	private function assertRemedyWorks(Closure $work, string $message): void
 	{
-		config(['redislock.fence_writes' => true]);
 		$fenced = fn () => $this->runSynchronously($work, [Fenced::writes('a')]);
 		$this->assertThrows($fenced, Throwable::class, $message);
 		$this->assertSame(0, $this->runSynchronously($work, [Fenced::writes('a')->fenceWrites(false)]));

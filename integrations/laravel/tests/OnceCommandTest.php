@@ -50,7 +50,7 @@ final class OnceCommandTest extends DatabaseTestCase
 		$this->assertThrows($loop, DomainException::class);
 		$this->assertThrows($loop, UnfinishedException::class, 'redislock:once fee:2 --resolve');
 		$this->command(0, 'fee:2', self::RESOLVE);
-		$this->assertSame([[false, false, true], 4], [$loop(), $this->database->committed()]);
+		$this->assertSame([[null, null, true], 4], [$loop(), $this->database->committed()]);
 	}
 
 	#[DataProvider('databases')]
@@ -83,7 +83,7 @@ final class OnceCommandTest extends DatabaseTestCase
 		foreach ([null, '', 'no'] as $answer) {
 			$this->command(1, 'id', ['--forget' => true], $answer);
 		}
-		$this->assertFalse(Once::run('id', self::write(...)));
+		$this->assertNull(Once::run('id', self::write(...)));
 		$this->assertStringContainsString('repeats its writes', $this->command(0, 'id', ['--forget' => true], 'yes'));
 		$this->assertTrue(Once::run('id', self::write(...)));
 	}
@@ -128,7 +128,7 @@ final class OnceCommandTest extends DatabaseTestCase
 				$this->assertSame(in_array($id, $printable, true) ? 0 : 1, $placeholders, $message);
 				$this->pasteAndConfirm($line);
 			}
-			$this->assertFalse($run());
+			$this->assertNull($run());
 		}
 	}
 

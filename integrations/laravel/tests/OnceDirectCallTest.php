@@ -34,7 +34,7 @@ final class OnceDirectCallTest extends DatabaseTestCase
 				return collect([$this->id])->every($this->book(...));
 			}
 
-			private function book(string $id): bool
+			private function book(string $id): ?bool
 			{
 				return Fenced::once($id, fn () => DB::table('counters')->where('id', 1)->increment('n'));
 			}
@@ -89,7 +89,7 @@ final class OnceDirectCallTest extends DatabaseTestCase
 			fn () => $this->callerIn('routes')(self::job()),
 		];
 		foreach ($calls as $call) {
-			$this->assertThrows($call, CannotFenceException::class, 'Add the Fenced::writes() middleware');
+			$this->assertThrows($call, CannotFenceException::class, 'Add the Fenced middleware');
 		}
 		$this->assertSame(0, $this->database->committed());
 	}

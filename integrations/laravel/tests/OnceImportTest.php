@@ -25,7 +25,7 @@ final class OnceImportTest extends DatabaseTestCase
 		$this->assertCount(2, DB::pretend(static fn () => $import(Once::run(...))));
 		$inJob = static fn () => DB::pretend(static fn () => $import(Fenced::once(...)));
 		$this->assertCount(2, $this->runSynchronously($inJob, [Fenced::writes('a')]));
-		$this->assertSame([[false, true, true], 3], [$import(Once::run(...)), $this->database->committed()]);
+		$this->assertSame([[null, true, true], 3], [$import(Once::run(...)), $this->database->committed()]);
 
 		// As in migrate --pretend on a new database.
 		$this->database->pdo->exec('DROP TABLE redislock_fences');
@@ -52,7 +52,7 @@ final class OnceImportTest extends DatabaseTestCase
 			$this->runSynchronously(static fn () => $line('2'), []);
 			$this->assertSame(0, $earlier->reads);
 		});
-		$this->assertSame([false, false, 2], [$line('1'), $line('2'), $this->database->committed()]);
+		$this->assertSame([null, null, 2], [$line('1'), $line('2'), $this->database->committed()]);
 	}
 
 	private static function write(): void

@@ -52,7 +52,7 @@ final class OnceInTestsTest extends ApplicationTestCase
 				return [$this->fenced];
 			}
 
-			public function handle(): bool
+			public function handle(): ?bool
 			{
 				return Fenced::once($this->id, function (): void {
 					DB::table('migrations')->increment('batch');
@@ -73,7 +73,7 @@ final class OnceInTestsTest extends ApplicationTestCase
 		}
 		$run = fn (object $job) => $isDirect ? $job->handle() : Fenced::writes('a')->handle($job, $job->handle(...));
 		[$one, $two] = [$this->job('1'), $this->job('2')->withFakeQueueInteractions()];
-		$this->assertSame([true, true, false], [$run($one), $run($two), $run($one)]);
+		$this->assertSame([true, true, null], [$run($one), $run($two), $run($one)]);
 		$this->assertSame([1, 1, 1], [$one->commits, $two->commits, DB::transactionLevel()]);
 		$this->assertDatabaseHas('migrations', ['batch' => 3]);
 	}
@@ -88,7 +88,7 @@ final class OnceInTestsTest extends ApplicationTestCase
 	public function testAJobThatWouldFailInAWorkerFailsHere(): void
 	{
 		$this->expectException(CannotFenceException::class);
-		$this->job('1', new Fenced('a'))->handle();
+		$this->job('1', (new Fenced('a'))->fenceWrites(false))->handle();
 	}
 
 	public function testAListenerWhoseMiddlewareNeedsItsEvent(): void
@@ -99,7 +99,7 @@ final class OnceInTestsTest extends ApplicationTestCase
 				return [Fenced::writes('a')];
 			}
 
-			public function handle(): bool
+			public function handle(): ?bool
 			{
 				return Fenced::once('1', fn () => null);
 			}

@@ -37,7 +37,7 @@ final class OnceOnGaleraTest extends DatabaseTestCase
 		$this->open($isPlain);
 		$work = fn () => [$this->write(), $this->commitThere('id')];
 		$this->assertError('1213', fn () => $this->runOnce('id', $work));
-		$this->assertSame([false, 0], [$this->runOnce('id', $this->write(...)), $this->database->committed()]);
+		$this->assertSame([null, 0], [$this->runOnce('id', $this->write(...)), $this->database->committed()]);
 		$this->assertSame([true, 1], [$this->runOnce('next', $this->write(...)), $this->database->committed()]);
 	}
 
@@ -80,7 +80,7 @@ final class OnceOnGaleraTest extends DatabaseTestCase
 		$this->plain = $isPlain ? $this->database->connect() : null;
 	}
 
-	private function runOnce(string $id, Closure $work): bool
+	private function runOnce(string $id, Closure $work): ?bool
 	{
 		return match (true) {
 			$this->plain !== null => (new FenceGuard($this->plain))->once('a', 1, $id, $work),

@@ -36,7 +36,7 @@ final class OnceOnStickyConnectionTest extends DatabaseTestCase
 				'Fenced::once() in a job' =>
 					$this->runSynchronously(static fn () => Fenced::once('1', $write), [Fenced::writes('a')]),
 			};
-			$this->assertSame([$isFirst, $isSticky ? 5 : 0], [$hasRun, Counter::find(1)->n]);
+			$this->assertSame([$isFirst ?: null, $isSticky ? 5 : 0], [$hasRun, Counter::find(1)->n]);
 		}
 	}
 }

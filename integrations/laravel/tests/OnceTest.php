@@ -32,7 +32,7 @@ final class OnceTest extends DatabaseTestCase
 		DB::table('counters')->where('id', 1)->increment('n');
 	}
 
-	private function onceInJob(string $id, ?Closure $work = null, ?array $middleware = null): bool
+	private function onceInJob(string $id, ?Closure $work = null, ?array $middleware = null): ?bool
 	{
 		$once = static fn () => Fenced::once($id, $work ?? self::write(...));
 		return $this->runSynchronously($once, $middleware ?? [Fenced::writes('a')]);
@@ -70,7 +70,7 @@ final class OnceTest extends DatabaseTestCase
 		};
 		$this->assertTrue($this->onceInJob('1', $work));
 		$this->assertSame(['level 1', 'committed to 1', 'after 2', 'committed to 0'], $seen);
-		$this->assertFalse($this->onceInJob('1', $work, [Fenced::writes('another lock')]));
+		$this->assertNull($this->onceInJob('1', $work, [Fenced::writes('another lock')]));
 		$this->assertSame(3, $this->database->committed());
 
 		$failures = [
@@ -85,7 +85,7 @@ final class OnceTest extends DatabaseTestCase
 			$this->assertSame([0, 3], [DB::transactionLevel(), $this->database->committed()], "failure $number");
 		}
 		DB::beginTransaction();
-		$this->assertSame([true, false], [$this->onceInJob('2'), $this->onceInJob('2')]);
+		$this->assertSame([true, null], [$this->onceInJob('2'), $this->onceInJob('2')]);
 		DB::rollBack();
 		$this->assertSame([true, 4], [$this->onceInJob('2'), $this->database->committed()]);
 	}
@@ -104,15 +104,15 @@ final class OnceTest extends DatabaseTestCase
 			$problem = $this->thrownBy(fn () => $this->onceInJob('1', $overtaken, $both));
 			$this->assertInstanceOf(StaleFenceException::class, $problem);
 		}
-		$this->assertSame([true, false], [$this->onceInJob('1', null, $both), $this->onceInJob('1', null, $both)]);
+		$this->assertSame([true, null], [$this->onceInJob('1', null, $both), $this->onceInJob('1', null, $both)]);
 		$this->assertTrue($this->onceInJob('2', null, [(new Fenced('few'))->atMost(2), Fenced::writes('a')]));
 
 		// A synchronous job with a lock of its own, and one under its caller's.
 		$inner = fn () => [$this->onceInJob('4', null, [Fenced::writes('b')]), $this->onceInJob('3', null, [])];
 		$this->thrownBy(fn () => $this->onceInJob('3', fn () => [$inner(), throw new RuntimeException()]));
 		$this->assertSame(2, $this->database->committed());
-		$this->assertTrue($this->onceInJob('3', fn () => $this->assertSame([true, false], $inner())));
-		$this->assertSame([false, 3], [$this->onceInJob('4'), $this->database->committed()]);
+		$this->assertTrue($this->onceInJob('3', fn () => $this->assertSame([true, null], $inner())));
+		$this->assertSame([null, 3], [$this->onceInJob('4'), $this->database->committed()]);
 	}
 
 	/** The application, or an exception in a cycle, may keep the old PDO object. Its retry would wait for the id. */
@@ -171,7 +171,7 @@ final class OnceTest extends DatabaseTestCase
 		];
 		foreach ($uses as $use) {
 			$this->assertInstanceOf(CannotFenceException::class, $problem = $this->thrownBy($use));
-			$this->assertStringContainsString('"main". Add the Fenced::writes() middleware', $problem->getMessage());
+			$this->assertStringContainsString('"main". Add the Fenced middleware', $problem->getMessage());
 			$this->assertStringContainsString('fenceWrites() along with the default one', $problem->getMessage());
 		}
 		$this->assertSame(0, $this->database->committed());
@@ -237,14 +237,14 @@ final class OnceTest extends DatabaseTestCase
 	{
 		$this->useDatabase('sqlite');
 		$this->app['env'] = $environment;
-		$as = function (string $tenant) use ($store): bool {
+		$as = function (string $tenant) use ($store): ?bool {
 			config(['cache.default' => $store, 'cache.prefix' => "$this->id:$tenant:"]);
 			Cache::forgetDriver($store);
 			return $this->onceInJob('1');
 		};
-		$this->assertSame([true, false], [$as('x'), $as('y')]);
+		$this->assertSame([true, null], [$as('x'), $as('y')]);
 		config(['redislock.fence_by_prefix' => true]);
-		$this->assertSame([true, true, false], [$as('v'), $as('w'), $as('v')]);
+		$this->assertSame([true, true, null], [$as('v'), $as('w'), $as('v')]);
 	}
 
 	public function testATablePrefixAndTheCleanUp(): void
@@ -254,12 +254,12 @@ final class OnceTest extends DatabaseTestCase
 		Schema::create($this->database->pdo, 't_redislock_fences');
 		DB::setTablePrefix('t_');
 		$run = fn (string $id) => $this->onceInJob($id, static fn () => null);
-		$this->assertSame([true, false], [$run('1'), $run('1')]);
+		$this->assertSame([true, null], [$run('1'), $run('1')]);
 		$this->database->pdo->exec('UPDATE t_redislock_fences SET fence = fence - 63 * 86400000000 WHERE fence > 0');
 		$this->assertTrue($run('2'));
 		Artisan::call('redislock:clean-up');
 		$this->assertSame("main: 1 deleted\n", Artisan::output());
-		$this->assertSame([true, false], [$run('1'), $run('2')]);
+		$this->assertSame([true, null], [$run('1'), $run('2')]);
 	}
 
 	public function testWhatWritesStandsFor(): void

@@ -59,7 +59,7 @@ final class OnceWithoutLockTest extends DatabaseTestCase
 		return $process->output();
 	}
 
-	private function inJob(string $id): bool
+	private function inJob(string $id): ?bool
 	{
 		return $this->runSynchronously(static fn () => Fenced::once($id, self::write(...)), [Fenced::writes('a')]);
 	}
@@ -115,7 +115,7 @@ final class OnceWithoutLockTest extends DatabaseTestCase
 			$time = $this->evaluate("$run; Artisan::call('redislock:clean-up'); echo time();");
 			$this->assertEquals($days, round(((int) $time - time()) / 86400));
 			Artisan::call('redislock:clean-up');
-			$this->assertSame([false, false], [$this->inJob('0'), $this->inJob("$days")]);
+			$this->assertSame([null, null], [$this->inJob('0'), $this->inJob("$days")]);
 		}
 		$this->assertSame([true, 4], [$this->inJob('later'), $this->database->committed()]);
 	}
@@ -128,9 +128,9 @@ final class OnceWithoutLockTest extends DatabaseTestCase
 		config(['redislock.fence_by_prefix' => $byPrefix]);
 		$this->assertTrue($this->inJob('a'));
 		$code = 'echo json_encode([Once::run("a", fn () => null), Once::run("b", fn () => null)]);';
-		$this->assertSame(['[false,true]', false], [$this->evaluate($code), $this->inJob('b')]);
+		$this->assertSame(['[null,true]', null], [$this->evaluate($code), $this->inJob('b')]);
 		$this->variables = ['CACHE_PREFIX' => 'another tenant'];
-		$this->assertSame($byPrefix ? '[true,true]' : '[false,false]', $this->evaluate($code));
+		$this->assertSame($byPrefix ? '[true,true]' : '[null,null]', $this->evaluate($code));
 	}
 
 	#[TestWith(['pgsql'], 'pgsql')]
@@ -155,7 +155,7 @@ final class OnceWithoutLockTest extends DatabaseTestCase
 			$this->assertSame([0, 0, false], $state, "failure $number");
 		}
 		DB::beginTransaction();
-		$this->assertSame([true, false], [Once::run('id', self::write(...)), Once::run('id', self::write(...))]);
+		$this->assertSame([true, null], [Once::run('id', self::write(...)), Once::run('id', self::write(...))]);
 		DB::rollBack();
 		$this->assertSame([true, 1], [Once::run('id', self::write(...)), $this->database->committed()]);
 	}

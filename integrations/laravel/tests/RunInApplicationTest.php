@@ -69,7 +69,7 @@ final class RunInApplicationTest extends RunTestCase
 		$this->assertCounters(1, 0);
 	}
 
-	public function testWarnedATransactionThatWasBegunWithSql(): void
+	public function testATransactionThatWasBegunWithSqlReadsCurrentRows(): void
 	{
 		// Newer versions of MariaDB would refuse the write themselves. MySQL has no such setting.
 		rescue(static fn () => DB::statement('SET innodb_snapshot_isolation = OFF'), report: false);
@@ -78,7 +78,7 @@ final class RunInApplicationTest extends RunTestCase
 		$this->addTenElsewhere();
 		self::fenced(self::add(...));
 		DB::unprepared('COMMIT');
-		$this->assertCounters(1, 0);
+		$this->assertCounters(11, 0);
 	}
 
 	public function testAFailedRequestLeavesNothingForTheNextOne(): void

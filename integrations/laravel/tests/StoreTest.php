@@ -125,7 +125,7 @@ final class StoreTest extends ApplicationTestCase
 		foreach ([['redislock:inspect', []], ['redislock:release', ['token' => 'x']]] as [$command, $arguments]) {
 			$this->assertSame(2, Artisan::call($command, ['name' => 'a', '--store' => 'dead'] + $arguments));
 			$this->assertSame(2, Artisan::call($command, ['name' => '', '--store' => null] + $arguments));
-			$this->assertSame(2, Artisan::call($command, ['name' => 'a', '--store' => 'stock'] + $arguments));
+			$this->assertSame(2, Artisan::call($command, ['name' => 'a', '--store' => 'array'] + $arguments));
 		}
 	}
 
@@ -165,13 +165,13 @@ final class StoreTest extends ApplicationTestCase
 		$this->useEnvironment('production');
 		foreach ([
 			'"database" cannot create this lock because its driver is not "redislock". Set CACHE_STORE=redislock in .env, or REDISLOCK_STORE=redislock if' => null,
-			'"stock" cannot create this lock because its driver is not "redislock". Use one of the stores with that driver: redislock, dead' => 'stock',
+			'"array" cannot create this lock because its driver is not "redislock". Use one of these stores: redislock, dead' => 'array',
 		] as $message => $store) {
 			$this->assertStringContainsString($message, $this->complaint($store));
 		}
 		$this->assertStringContainsString('#moving-the-locks to change CACHE_STORE', $this->complaint(null));
 		config(['cache.stores' => ['database' => config('cache.stores.database')]]);
-		$this->assertStringContainsString('In config/cache.php, set the driver of the "redis" store to "redislock"', $this->complaint(null));
+		$this->assertStringContainsString('In config/cache.php, add a store with the driver "redislock" or "redis"', $this->complaint(null));
 	}
 
 	private function complaint(?string $store): string

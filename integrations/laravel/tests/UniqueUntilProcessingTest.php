@@ -15,7 +15,6 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
-use RedisLock\Pdo\Schema;
 
 /** The unique lock of a ShouldBeUniqueUntilProcessing job that has not started yet. */
 final class UniqueUntilProcessingTest extends QueueTestCase
@@ -85,7 +84,6 @@ final class UniqueUntilProcessingTest extends QueueTestCase
 	public function testTheRecipeRunsOneJobAndKeepsOneWaiting(string $queue): void
 	{
 		$this->useQueue($queue);
-		Schema::create(DB::getPdo());
 		DB::unprepared('CREATE TABLE bookings (account_id INT, cents INT); CREATE TABLE accounts (id INT, cents INT)');
 		DB::table('accounts')->insert(['id' => 7, 'cents' => 0]);
 		$book = static function (int $times): void {

@@ -23,6 +23,9 @@ final class ModelAsName
 	/** From here to the middleware() method or the controller that has named the lock. */
 	private const DEPTH = 7;
 
+	/** Of an array, which can have any size. */
+	private const MAX_MEMBERS = 50;
+
 	public static function refusal(): InvalidArgumentException
 	{
 		return new InvalidArgumentException('The lock name contains a whole model, so it would change with that row. '
@@ -56,7 +59,8 @@ final class ModelAsName
 			}
 			$inner = $value instanceof Model ? $value->getRelations() : $value;
 			if ($depth > 0 && !is_scalar($inner) && !$inner instanceof Closure) {
-				if (self::isAmong($name, array_slice((array) $inner, 0, 50), $depth - 1)) {
+				$members = is_array($inner) ? array_slice($inner, 0, self::MAX_MEMBERS) : (array) $inner;
+				if (self::isAmong($name, $members, $depth - 1)) {
 					return true;
 				}
 			}

@@ -42,10 +42,8 @@ final class DefaultFence
 	/** Marks the claim of a job that has not asked for fenced writes. */
 	public static function add(Claim $claim): void
 	{
-		if (!Environment::isDevelopment()) {
-			self::$claims ??= new WeakMap();
-			self::$claims[$claim] = true;
-		}
+		self::$claims ??= new WeakMap();
+		self::$claims[$claim] = true;
 	}
 
 	/** As TableAccess::obstacle(). */
@@ -76,9 +74,14 @@ final class DefaultFence
 		}
 		if ($this->canClaim === null && $this->mayClaim($statement)) {
 			try {
-				$this->obstacle();
+				$obstacle = $this->obstacle();
 			} catch (PDOException) {
 				// The statement meets the same error, and Laravel can then reconnect.
+				$obstacle = null;
+			}
+			if ($obstacle !== null && Environment::isDevelopment()) {
+				$this->canClaim = null;
+				throw $obstacle;
 			}
 		}
 		if ($this->canClaim !== false) {

@@ -11,7 +11,6 @@ use Illuminate\Support\Facades\DB;
 use Quorum;
 use RedisLock;
 use RedisLock\Laravel\Fenced;
-use RedisLock\Pdo\Schema;
 
 require_once __DIR__ . '/../../../../tests/php/quorum/quorum.inc';
 
@@ -21,7 +20,6 @@ abstract class ContendedQueueTestCase extends QueueTestCase
 	protected function setUp(): void
 	{
 		parent::setUp();
-		Schema::create(DB::getPdo());
 		config(['queue.batching.database' => 'pgsql']);
 		DB::statement('CREATE TABLE job_batches (id text PRIMARY KEY, name text, total_jobs int, pending_jobs int,
 			failed_jobs int, failed_job_ids text, options text, cancelled_at int, created_at int, finished_at int)');

@@ -9,6 +9,7 @@ use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use Illuminate\Support\Facades\Schema;
 use Laravel\Horizon\Horizon;
+use RedisLock\Pdo\Schema as FenceSchema;
 
 /** Real workers on a real queue. */
 abstract class QueueTestCase extends ApplicationTestCase
@@ -28,6 +29,7 @@ abstract class QueueTestCase extends ApplicationTestCase
 	{
 		parent::setUp();
 		DB::statement("CREATE SCHEMA $this->id");
+		FenceSchema::create(DB::getPdo());
 		Schema::create('jobs', static function (Blueprint $table): void {
 			$table->id();
 			$table->string('queue')->index();

@@ -31,7 +31,7 @@ class Increment implements ShouldQueue
 		} else {
 			$fenced->dontRelease();
 		}
-		return [$this->is('fenceWrites') ? $fenced->fenceWrites() : $fenced];
+		return [$fenced->fenceWrites($this->is('fenceWrites'))];
 	}
 
 	public function handle(): void

@@ -27,8 +27,7 @@ final class LosingJob implements ShouldQueue
 
 	public function middleware(): array
 	{
-		$fenced = (new Fenced("job:$this->number"))->expireAfter(1);
-		return [$this->grace === null ? $fenced : $fenced->interruptAfter($this->grace)];
+		return [(new Fenced("job:$this->number"))->expireAfter(1)->interruptAfter($this->grace ?? 1)];
 	}
 
 	public function handle(): void

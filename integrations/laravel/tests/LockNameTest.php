@@ -1,0 +1,60 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use App\Models\Counter;
+use Illuminate\Support\Facades\Cache;
+use InvalidArgumentException;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\RunTestCase;
+use RedisLock\NotAcquiredException;
+
+/** Which lock a name stands for. */
+final class LockNameTest extends RunTestCase
+{
+	private Counter $counter;
+
+	public function testAModelIsRefusedWithTheRightForm(): void
+	{
+		$this->useDatabase('sqlite');
+		$this->counter = $local = Counter::find(1);
+		$forms = [
+			fn () => new Fenced($this->counter),
+			fn () => Fenced::writes($this->counter),
+			fn () => Fenced::writes("counter:$this->counter->id"),
+			fn () => Fenced::writes("counter:$this->counter"),
+			static fn () => (static fn (Counter $argument) => Fenced::writes("counter:$argument"))(Counter::find(2)),
+			static fn () => (static fn ($all) => Fenced::writes("counters:$all"))(Counter::whereKey(2)->get()),
+			static function (): void {
+				$captured = Counter::find(2);
+				Fenced::writes("counter:$captured")->run(static fn () => $captured);
+			},
+			static fn () => new Fenced('counter:' . Counter::find(2)->forceFill(['created_at' => now()])),
+		];
+		foreach ($forms as $number => $form) {
+			$refusal = rescue($form, static fn (InvalidArgumentException $it) => $it->getMessage(), report: false);
+			$this->assertStringContainsString('"order:{$this->order->id}"', print_r($refusal, true), "no. $number");
+		}
+		foreach ([['id' => $local->id], ['filter' => ['a}->b' => 1]], ['updated_at' => '2027-01-01']] as $filters) {
+			$this->assertTrue(Fenced::writes('report:' . json_encode($filters))->run(static fn () => $local->exists));
+		}
+	}
+
+	public function testAStoreWithLaravelsRedisDriverHasTheSameLocks(): void
+	{
+		$this->useDatabase('sqlite');
+		config(['cache.default' => 'stock']);
+		$isFree = static fn (string $store): bool => (bool) Cache::store($store)->lock('counter:1', 60)->get(fn () => true);
+		$this->assertSame([false, false], self::fenced(static fn () => [$isFree('stock'), $isFree('redislock')]));
+		$rival = fn () => (new Fenced('counter:1'))->run($this->fail(...));
+		Cache::lock('counter:1', 60)->get(fn () => $this->assertThrows($rival, NotAcquiredException::class));
+
+		Cache::getStore()->setPrefix("$this->id:tenant:");
+		$this->assertSame([false, true], self::fenced(static fn () => [$isFree('stock'), $isFree('redislock')]));
+
+		config(['redislock.fence_by_prefix' => true]);
+		$this->assertThrows($rival, \LogicException::class, 'fence_by_prefix needs that driver');
+	}
+}

@@ -1,0 +1,77 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use App\Jobs\ScriptedJob;
+use Illuminate\Support\Facades\Bus;
+use Illuminate\Support\Facades\Cache;
+use InvalidArgumentException;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\RunTestCase;
+use RedisLock\NotAcquiredException;
+use RedisLock\Pdo\StaleFenceException;
+
+/** Laravel runs no middleware for dispatchNow(), or for a job without ShouldQueue. Such a job still takes its lock. */
+final class SkippedMiddlewareTest extends RunTestCase
+{
+	public function testTheJobIsLockedAndFenced(): void
+	{
+		$this->useDatabase('sqlite');
+		$fenced = [(new Fenced('counter:1'))->expireAfter(3600)];
+		$forms = [
+			static fn ($work) => Bus::dispatchNow(new ScriptedJob(static fn () => $work(), $fenced)),
+			static fn ($work) => Bus::dispatchNow((new ScriptedJob(static fn () => $work(), []))->through($fenced)),
+			static fn ($work) => Bus::dispatch(self::plainJob($work, static fn () => $fenced)),
+			static fn ($work) => dispatch_sync(self::plainJob($work, static fn () => $fenced)),
+		];
+		foreach ($forms as $run) {
+			$this->redis()->setex($this->key('counter:1'), 60, 'another process');
+			$this->assertThrows(fn () => $run($this->fail(...)), NotAcquiredException::class, 'running synchronously');
+			$this->redis()->del($this->key('counter:1'));
+			$this->assertThrows(fn () => $run($this->addTooLate(...)), StaleFenceException::class);
+		}
+		$this->assertCounters(40, 0);
+		$this->assertSame(41, $run(self::add(...)));
+	}
+
+	public function testItsCallerMayHoldTheLock(): void
+	{
+		$this->useDatabase('sqlite');
+		$run = static fn () => Bus::dispatch(self::plainJob(self::add(...), static fn () => [new Fenced('counter:1')]));
+		self::fenced($run);
+		Cache::lock('counter:1', 60)->get($run);
+		$this->assertCounters(2, 0);
+	}
+
+	public function testOnlyOurMiddlewareRunsAndOnlyOurRefusalCounts(): void
+	{
+		$other = fn () => [fn () => $this->fail('It has run')];
+		$broken = static fn () => throw new \LogicException('It needs its queue');
+		foreach ([$other, $broken] as $middleware) {
+			$this->assertSame('ran', Bus::dispatch(self::plainJob(static fn () => 'ran', $middleware)));
+		}
+		$invalid = self::plainJob($this->fail(...), static fn () => [Fenced::writes('')]);
+		$this->assertThrows(static fn () => Bus::dispatch($invalid), InvalidArgumentException::class);
+	}
+
+	private static function plainJob(\Closure $work, \Closure $middleware): object
+	{
+		return new class ($work, $middleware) {
+			public function __construct(private \Closure $work, private \Closure $list)
+			{
+			}
+
+			public function middleware(): array
+			{
+				return ($this->list)();
+			}
+
+			public function handle(): mixed
+			{
+				return ($this->work)();
+			}
+		};
+	}
+}
