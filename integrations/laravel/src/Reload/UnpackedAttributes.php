@@ -23,24 +23,21 @@ final class UnpackedAttributes
 	) {
 	}
 
-	/**
-	 * @param bool $isRestored the queue has read the model, and so with all its columns
-	 * @return list<array-key> the removed attributes that may not have been unpacked, because the model hides its JSON
-	 */
-	public function update(bool $isRestored): array
+	/** @param bool $isRestored the queue has read the model, and so with all its columns */
+	public function update(bool $isRestored): void
 	{
 		$attributes = $this->model->getAttributes();
 		$original = $this->model->getRawOriginal();
 		$new = array_diff_key($this->fresh->getAttributes(), $attributes, $original);
 		$gone = array_diff_key($attributes, $this->fresh->getAttributes());
 		if ($gone === [] && $new === []) {
-			return [];
+			return;
 		}
-		$unsure = [];
-		if ($this->hidesColumn()) {
-			$isStored = static fn (int|string $name): bool => array_key_exists($name, $original)
-				&& preg_match('/_(count|exists|sum|avg|min|max)(_|$)/', (string) $name) !== 1;
-			$gone = $unsure = array_filter($gone, $isStored, ARRAY_FILTER_USE_KEY);
+		$isStored = static fn (int|string $name): bool => array_key_exists($name, $original)
+			&& preg_match('/_(count|exists|sum|avg|min|max)(_|$)/', (string) $name) !== 1;
+		$stored = array_filter($gone, $isStored, ARRAY_FILTER_USE_KEY);
+		if (($stored !== [] || $new !== []) && $this->hidesColumn()) {
+			$gone = $stored;
 		} else {
 			$old = $this->withOldJson($gone + ($isRestored ? [] : $new));
 			$gone = array_intersect_key($gone, $old ?? []);
@@ -51,7 +48,6 @@ final class UnpackedAttributes
 			$this->model->setRawAttributes($original)->syncOriginal();
 			$this->model->setRawAttributes(array_diff_key($attributes, $gone) + $new);
 		}
-		return array_keys($unsure);
 	}
 
 	/** Whether the model keeps no trace of a column, as one does that unpacks it and packs it again for each save. */
@@ -65,14 +61,27 @@ final class UnpackedAttributes
 			return false;
 		}
 		$read = fn (): array => (array) $this->fresh->newModelQuery()->where($key)->toBase()->first();
+		$row = $this->rows->read($this->model, $read, isRestored: true)[0] ?? [];
 		$kept = $this->fresh->getRawOriginal();
-		foreach ($this->rows->read($this->model, $read, isRestored: true)[0] ?? [] as $column => $value) {
-			$isEmptied = !isset($kept[$column]) && is_string($value) && is_array(json_decode($value, true));
+		foreach ($row as $column => $value) {
+			$isEmptied = !isset($kept[$column])
+				&& ($value === null ? $this->empties($row, $column) : is_string($value) && json_decode($value) !== null);
 			if ($isEmptied || !array_key_exists($column, $kept)) {
 				return true;
 			}
 		}
 		return false;
+	}
+
+	/**
+	 * A column that is NULL does not show what the model would do with its JSON, so this tries an empty object.
+	 *
+	 * @param array<mixed> $row
+	 */
+	private function empties(array $row, int|string $column): bool
+	{
+		$build = fn (): array => $this->fresh->newFromBuilder([$column => '{}'] + $row)->getRawOriginal();
+		return !isset(rescue($build, [$column => true], report: false)[$column]);
 	}
 
 	/**

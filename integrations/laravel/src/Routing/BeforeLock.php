@@ -1,0 +1,116 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Routing;
+
+use Closure;
+use Illuminate\Database\Eloquent\Builder;
+use Illuminate\Database\Eloquent\Collection;
+use Illuminate\Database\Eloquent\Model;
+use Illuminate\Http\Request;
+use RedisLock\Laravel\Checkpoint\Hooks;
+use ReflectionFunction;
+use WeakMap;
+use WeakReference;
+
+/**
+ * What has happened to a request's models before its route's lock.
+ *
+ * @internal
+ */
+final class BeforeLock
+{
+	/** @var WeakMap<Request, self>|null an entry goes with its request */
+	private static ?WeakMap $requests = null;
+
+	/** @var array<string, true> the relations that were loaded with a closure of the application's, by their names */
+	private array $constrained = [];
+
+	/** @var WeakMap<Model, array<mixed>> the models that a test has brought along, each with its relations */
+	private WeakMap $fromTest;
+
+	private function __construct()
+	{
+		$this->fromTest = new WeakMap();
+	}
+
+	/** Call it when a request begins. With actingAs(), a user has what the test has set or an earlier request has loaded. */
+	public static function rememberUsers(Request $request): void
+	{
+		if (!isset(self::$requests[$request])) {
+			array_map(self::of($request)->remember(...), RouteUsers::usersOfGuards());
+		}
+	}
+
+	/** Call it when a route that lists a lock has been matched. */
+	public static function begin(Request $request): void
+	{
+		$before = self::of($request);
+		$reference = WeakReference::create($request);
+		Hooks::$beforeRouteLock = static function () use ($before, $reference): void {
+			// The request may have been refused before its lock.
+			if ($reference->get() === app('request')) {
+				$before->noticeQuery();
+			} else {
+				Hooks::$beforeRouteLock = null;
+			}
+		};
+	}
+
+	/** If only the route's controller lists its lock, nothing has been watched. */
+	public static function end(Request $request): self
+	{
+		Hooks::$beforeRouteLock = null;
+		return self::of($request);
+	}
+
+	public function hasConstraint(string $relation): bool
+	{
+		return isset($this->constrained[$relation]);
+	}
+
+	/** Whether a test had the model before its request, and had this very value in the relation if one is named. */
+	public function isFromTest(Model $model, ?string $relation = null): bool
+	{
+		$relations = $this->fromTest[$model] ?? null;
+		return $relations !== null && ($relation === null
+			|| (array_key_exists($relation, $relations) && $relations[$relation] === $model->getRelation($relation)));
+	}
+
+	private static function of(Request $request): self
+	{
+		self::$requests ??= new WeakMap();
+		return self::$requests[$request] ??= new self();
+	}
+
+	private function remember(mixed $value): void
+	{
+		if ($value instanceof Model && !isset($this->fromTest[$value])) {
+			$this->fromTest[$value] = $value->getRelations();
+			array_map($this->remember(...), $value->getRelations());
+		} elseif ($value instanceof Collection) {
+			array_map($this->remember(...), $value->all());
+		}
+	}
+
+	private function noticeQuery(): void
+	{
+		foreach (debug_backtrace(0, 24) as $frame) {
+			if ($frame['function'] === 'eagerLoadRelation' && self::hasOwnClosure($frame['args'][2] ?? null)) {
+				$this->constrained[(string) ($frame['args'][1] ?? '')] = true;
+			}
+		}
+	}
+
+	/** Eloquent wraps the application's closures in its own, and has some for a plain load too. */
+	private static function hasOwnClosure(mixed $value): bool
+	{
+		if ($value instanceof Closure) {
+			$closure = new ReflectionFunction($value);
+			return $closure->getClosureScopeClass()?->name !== Builder::class
+				|| self::hasOwnClosure($closure->getClosureUsedVariables());
+		}
+		return is_array($value) && array_filter($value, self::hasOwnClosure(...)) !== [];
+	}
+}
