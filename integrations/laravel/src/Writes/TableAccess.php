@@ -48,10 +48,10 @@ final class TableAccess
 		}
 		try {
 			// Connecting now would tie the job to the current settings, although it may still choose a tenant there.
-			if ($isConnected || !self::isUsableInNewSession($name)) {
-				self::check(DB::connection($name), $isByDefault);
+			$isUsable = !$isConnected && self::isUsableInNewSession($name);
+			if ($isUsable || self::check(DB::connection($name), $isByDefault)) {
+				self::$found[$place] = true;
 			}
-			self::$found[$place] = true;
 		} catch (PDOException | InvalidArgumentException) {
 			DatabaseConnections::reconnectLost(...array_values(DatabaseConnections::open()));
 		}
@@ -100,36 +100,44 @@ final class TableAccess
 		);
 	}
 
-	private static function check(Connection $db, bool $isByDefault): void
+	/** @return bool false if it cannot tell now */
+	private static function check(Connection $db, bool $isByDefault): bool
 	{
 		$db->reconnectIfMissingConnection();
 		PdoSwitch::on($db);
 		$pdo = $db->getPdo();
 		if (!$pdo instanceof FencedPdo) {
-			return;
+			return false;
 		}
 		// The query would take the snapshot of a caller's transaction, or discard the rows that PostgreSQL streams.
 		if ($pdo->inner->inTransaction() && (!$isByDefault || $pdo->fenced->raw->mayStream)) {
-			return;
+			return false;
 		}
 		$pdo->refuseOwnStatementClass();
 		$obstacle = $pdo->defaultFence->obstacle();
 		if ($obstacle !== null) {
 			throw $obstacle;
 		}
+		return true;
 	}
 
 	/** This session lacks what listeners do to the application's connection, so only a success is final. */
 	private static function isUsableInNewSession(string $name): bool
 	{
-		$db = (new ReflectionMethod(DatabaseManager::class, 'makeConnection'))->invoke(DB::getFacadeRoot(), $name);
+		$manager = DB::getFacadeRoot();
+		if (!$manager instanceof DatabaseManager) {
+			return false;
+		}
+		$db = (new ReflectionMethod(DatabaseManager::class, 'makeConnection'))->invoke($manager, $name);
 		try {
-			self::check($db, isByDefault: true);
-			return true;
+			return self::check($db, isByDefault: true);
 		} catch (CannotFenceException) {
 			return false;
 		} finally {
-			$db->disconnect();
+			// A driver of the application may return a connection that is in use.
+			if (!in_array($db, DatabaseConnections::open(), true)) {
+				$db->disconnect();
+			}
 		}
 	}
 }

@@ -126,7 +126,7 @@ final class Laravel implements Frontend, ConnectorInterface
 	public function once(string $id, Closure $callback): bool
 	{
 		// In a job, both calls must do the same.
-		return $this->job === null || $id === 'c' ? Once::run($id, $callback) : Fenced::once($id, $callback);
+		return (bool) ($this->job === null || $id === 'c' ? Once::run($id, $callback) : Fenced::once($id, $callback));
 	}
 
 	public function convertsErrorOfOnce(string $id): bool
