@@ -101,6 +101,37 @@ final class StreamingTest extends DatabaseTestCase
 		}));
 	}
 
+	#[TestWith([false])]
+	#[TestWith([true])]
+	public function testAFunctionThatWritesKeepsItsRowsAndIsCheckedAtItsCommit(bool $isInCursor): void
+	{
+		// The second function stands in for a successor that claims during the call.
+		$this->database->pdo->exec(<<<'SQL'
+			CREATE OR REPLACE FUNCTION count_up() RETURNS SETOF INT LANGUAGE sql
+				AS 'UPDATE counters SET n = n + 1; SELECT generate_series(1, 3)';
+			CREATE OR REPLACE FUNCTION take_over() RETURNS VOID LANGUAGE sql
+				AS 'UPDATE redislock_fences SET fence = fence + 1 WHERE fence > 0'
+			SQL);
+		$query = static function (string $sql) use ($isInCursor): array {
+			$cursor = DB::cursor(self::READ);
+			if ($isInCursor) {
+				$cursor->current();
+			}
+			return [array_column(DB::select($sql), 'id'), array_column(iterator_to_array($cursor), 'id')];
+		};
+		$rows = $this->runFenced(static fn () => $query('SELECT count_up() AS id'));
+		$this->assertSame([[1, 2, 3], [1, 2, 3]], $rows);
+		$committed = $this->database->committed();
+		try {
+			$this->runFenced(static fn () => $query('SELECT count_up() AS id, take_over()'));
+			$this->fail('The call was not rejected');
+		} catch (PDOException $problem) {
+			// The rollback has undone the takeover too, so only the check's own error is left.
+			$this->assertStringContainsString('stale fence', $problem->getMessage());
+			$this->assertSame($committed, $this->database->committed());
+		}
+	}
+
 	public function testACursorIsNotReportedAsATransaction(): void
 	{
 		$this->assertFalse($this->runFenced(static function (): bool {
