@@ -9,6 +9,8 @@ use App\Models\Counter;
 use App\Models\Note;
 use Closure;
 use DomainException;
+use Illuminate\Database\Eloquent\Casts\AsArrayObject;
+use Illuminate\Database\Eloquent\Casts\AsEncryptedArrayObject;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Eloquent\Relations\Pivot;
 use Illuminate\Database\Schema\Blueprint;
@@ -44,6 +46,12 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 			],
 			'after its own other column' => static fn ($old) => [$old->forceFill(['other' => 9])->save(), self::add($old)],
 			'after a second object' => static fn ($old) => [self::add(Counter::find(1)), self::add($old)],
+			'after a query with another condition' => static fn ($old) => [
+				Counter::where('other', 77)->increment('n'),
+				self::add($old),
+			],
+			'beside an increment' => static fn ($old) => $old->increment('other', 1, ['n' => $old->n + 1]),
+			'after its own increment' => static fn ($old) => [$old->increment('n'), self::add($old)],
 			'as a pivot' => static fn ($old) =>
 				Pivot::fromRawAttributes($old, ['id' => 1, 'n' => 0], 'counters', true)->update(['n' => 1]),
 		];
@@ -66,6 +74,60 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 			self::fenced(static fn () => self::add($counter), 'inner');
 		});
 		$this->assertThrows($run, LogicException::class, 'was read before the lock');
+
+		$run = fn () => self::fenced(function (): void {
+			self::fenced(static function () use (&$counter): void {
+				self::add($counter = Counter::find(1));
+			}, 'inner');
+			$this->write('UPDATE counters SET n = 20');
+			self::fenced(static fn () => self::add($counter), 'inner');
+		});
+		$this->assertThrows($run, LogicException::class, 'was read before the lock');
+	}
+
+	public function testManySavesOfOtherRowsExcuseNothing(): void
+	{
+		$this->useDatabase('sqlite');
+		Counter::insert(array_map(static fn (int $id): array => ['id' => $id, 'n' => 0, 'writes' => 0], range(3, 1100)));
+		$all = Counter::orderByDesc('id')->get();
+		$this->write('UPDATE counters SET n = 10 WHERE id = 1');
+		$run = static fn () => self::fenced(static fn () => DB::transaction(static fn () => $all->each(fn ($one) => self::add($one))));
+		$this->assertThrows($run, LogicException::class, 'was read before the lock');
+	}
+
+	public function testWhatTheDatabaseChangesAfterTheCodesOwnWrite(): void
+	{
+		$this->useDatabase('pgsql');
+		$this->write("ALTER TABLE notes ADD FOREIGN KEY (counter_id) REFERENCES counters ON DELETE SET NULL;
+			INSERT INTO notes VALUES (1, 'a', 1)");
+		$note = Note::find(1);
+		self::fenced(static fn () => [Counter::whereKey(1)->delete(), $note->update(['counter_id' => 2])]);
+
+		// The table counts its updates with a trigger.
+		$counter = Counter::find(2);
+		self::fenced(static fn () => [
+			$counter->refresh(),
+			Counter::whereKey(2)->increment('n'),
+			$counter->forceFill(['writes' => 9])->save(),
+		]);
+		$this->assertSame([2], $this->column('SELECT counter_id FROM notes'));
+	}
+
+	#[TestWith([AsArrayObject::class])]
+	#[TestWith([AsEncryptedArrayObject::class])]
+	public function testACastThatEncodesItsValueAnewIsNoChange(string $cast): void
+	{
+		$this->useDatabase('sqlite');
+		$find = static fn () => Note::withCasts(['body' => $cast])->find(1);
+		Note::insert(['body' => $cast === AsArrayObject::class ? '{"a": "/"}' : encrypt('{"a": "/"}', false)]);
+		$note = $find();
+		$note->body['a'];
+		$note->save();
+		$change = static fn (string $key) => self::fenced(static fn () => [$note->body[$key] = 1, $note->save()]);
+		$change('b');
+		$change('c');
+		tap($find(), static fn ($rivals) => $rivals->body['a'] = null)->save();
+		$this->assertThrows(static fn () => $change('d'), LogicException::class, '"body"');
 	}
 
 	public function testARefusedJobDoesNotRepeatItsWork(): void
@@ -140,7 +202,7 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 			'price' => $n / 3,
 			'day' => now()->addDays($n),
 			'moment' => "2030-01-0$n",
-			'clock' => "0$n:30",
+			'clock' => "$n:30",
 			'code' => "a$n",
 			'token' => strtoupper((string) Str::uuid()),
 			'data' => "{\"b\":$n,\"a\":1}",

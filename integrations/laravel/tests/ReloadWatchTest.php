@@ -51,6 +51,31 @@ final class ReloadWatchTest extends DatabaseTestCase
 		$this->assertSame('abb', $this->seenAfter(EnumKeyCounter::find(1), $early)->pairs[0]->body);
 	}
 
+	public function testAModelWhoseOwnQueueIdHasMoreColumnsThanItsKey(): void
+	{
+		$this->write("INSERT INTO notes VALUES (1, 'a', 1), (2, 'b', 1)");
+		$seen = $this->seenAfter(new Arguments(OwnIdNote::orderBy('id')->get()->all()), 'UPDATE notes SET id = id + 10');
+		$this->assertSame([11, 12], array_column($seen->all(), 'id'));
+	}
+
+	public function testAModelWithAConnectionOfItsOwnIsCompared(): void
+	{
+		PrivateCounter::$db = app('db.factory')->make(config('database.connections.main'), 'main');
+		try {
+			$run = fn () => $this->seenAfter(PrivateCounter::find(1), self::INCREMENT);
+			$this->assertThrows($run, RuntimeException::class, 'differs from the database');
+		} finally {
+			PrivateCounter::$db = null;
+		}
+	}
+
+	public function testASuffixOfTheConnectionsNameHidesNoModel(): void
+	{
+		$early = fn ($both) => [$both->all()[1]->setConnection('main::write'), $this->write(self::INCREMENT)];
+		$seen = $this->seenAfter(new Arguments(Counter::all()->all()), $early);
+		$this->assertSame([10, 10], array_column($seen->all(), 'n'));
+	}
+
 	public function testAPivotWithoutAnId(): void
 	{
 		$this->write('CREATE TABLE links (a INT, b INT, n INT); INSERT INTO links VALUES (1, 1, 0), (1, 2, 5)');
@@ -100,15 +125,15 @@ final class ReloadWatchTest extends DatabaseTestCase
 	{
 		$rival = fn ($job, $next) => [$this->write(self::INCREMENT), $next($job)];
 		$inner = serialize(new ScriptedJob(fn () => null, [], Counter::find(1)));
-		$unpack = fn (Closure $source) => static function ($outer) use ($rival, $source): int {
-			Note::count();
-			$pipeline = app(Pipeline::class)->send(unserialize($source($outer))->setJob($outer->job));
+		$unpack = fn (int $queries) => static function ($outer) use ($rival, $queries): int {
+			array_map(static fn () => Note::count(), range(1, $queries));
+			$pipeline = app(Pipeline::class)->send(unserialize($outer->data)->setJob($outer->job));
 			return $pipeline->through([$rival, new Fenced('a')])->then(static fn ($job) => $job->data->n)[1];
 		};
-		$this->assertSame(10, $this->runSynchronously($unpack(fn ($outer) => $outer->data), [], $inner));
+		$this->assertSame(10, $this->runSynchronously($unpack(1), [], $inner));
 
-		$fromElsewhere = fn () => $this->runSynchronously($unpack(fn () => $inner), []);
-		$this->assertThrows($fromElsewhere, RuntimeException::class, 'differs from the database');
+		$afterTheWatch = fn () => $this->runSynchronously($unpack(5), [], $inner);
+		$this->assertThrows($afterTheWatch, RuntimeException::class, 'differs from the database');
 	}
 
 	public function testTheCallersOwnObjectsAreNoRestoredOnes(): void
@@ -198,6 +223,35 @@ class PairKeyNote extends Note
 	protected $table = 'notes';
 
 	protected $primaryKey = ['counter_id', 'id'];
+}
+
+class OwnIdNote extends Note
+{
+	protected $table = 'notes';
+
+	protected $primaryKey = 'counter_id';
+
+	public function getQueueableId()
+	{
+		return "$this->counter_id/$this->body";
+	}
+
+	public function newQueryForRestoration($ids)
+	{
+		return $this->newQuery()->whereRaw("counter_id || '/' || body = ?", [$ids]);
+	}
+}
+
+class PrivateCounter extends Counter
+{
+	public static mixed $db;
+
+	protected $table = 'counters';
+
+	public static function resolveConnection($connection = null)
+	{
+		return self::$db;
+	}
 }
 
 class KeylessLink extends Pivot

@@ -5,6 +5,7 @@ namespace RedisLock\Laravel\Reload;
 
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Connection;
+use Illuminate\Database\Events\ConnectionEstablished;
 use Illuminate\Support\ConfigurationUrlParser;
 use PDO;
 use RedisLock\Laravel\Support\CallStack;
@@ -75,6 +76,12 @@ final class Origin
 		self::$jobs ??= new WeakMap();
 		$name = (string) $db->getNameWithReadWriteType();
 		if (!isset(self::$jobs[$job])) {
+			static $listening = new WeakMap();
+			$events = $db->getEventDispatcher();
+			if ($events !== null && !isset($listening[$events])) {
+				$listening[$events] = true;
+				$events->listen(ConnectionEstablished::class, self::noticeConnection(...));
+			}
 			self::$jobs[$job] = array_map(static fn ($one) => new self($one), DatabaseConnections::open());
 		} elseif (isset(self::$jobs[$job][$name]) && !self::$jobs[$job][$name]->matches($db)) {
 			self::$jobs[$job][$name] = new self($db);
@@ -82,8 +89,9 @@ final class Origin
 		return [$name => self::$jobs[$job][$name] ??= new self($db)];
 	}
 
-	public static function noticeConnection(Connection $db): void
+	private static function noticeConnection(ConnectionEstablished $event): void
 	{
+		$db = $event->connection;
 		$job = count(self::$jobs ?? []) === 0 ? null : CallStack::find(Job::class, 'fire');
 		if ($job !== null && isset(self::$jobs[$job])) {
 			$origin = self::$jobs[$job][(string) $db->getNameWithReadWriteType()] ??= new self($db);

@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Reload;
 
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Query\Builder;
+use Illuminate\Database\Query\Expression;
 use Illuminate\Support\Str;
 
 /**
@@ -16,12 +17,13 @@ use Illuminate\Support\Str;
  */
 final class OwnWrites
 {
-	/** Keeps the memory of a long job flat. Later writes are remembered without their rows. */
+	/** These keep the memory of a long job flat. Later saves lose their values, and then their rows too. */
 	private const MAX_RECORDS = 1000;
+	private const MAX_ROWS = 20_000;
 
 	private const MAX_LENGTH = 4000;
 
-	/** @var array<string, array<array-key, list<mixed>>> by row and column: the values that our models had in them */
+	/** @var array<string, array<array-key, list<mixed>>|true> by row and column: the values that our models had in them */
 	private array $values = [];
 
 	/** @var array<string, list<array<string, list<string>>>> by SQL: for each run, the values that its conditions allow */
@@ -29,37 +31,36 @@ final class OwnWrites
 
 	private int $records = 0;
 
-	public static function mayUpdate(string $sql): bool
+	private bool $hasDeleted = false;
+
+	/** Whether the statement has to be added. */
+	public function mayUpdate(string $sql): bool
 	{
+		$this->hasDeleted = $this->hasDeleted || strncasecmp(ltrim($sql), 'delete', 6) === 0;
 		// An insert only counts as an upsert.
-		return !str_starts_with($sql, 'select ') && stripos($sql, 'update') !== false
-			&& (!str_starts_with($sql, 'insert ') || stripos($sql, ' update ') !== false);
+		return stripos($sql, str_starts_with($sql, 'insert ') ? ' update ' : 'update') !== false;
 	}
 
-	/**
-	 * @param bool $isAssigned the row gets the model's new values. After an increment(), they are only its guess
-	 * @return bool false if the write has to be added as a statement instead
-	 */
-	public function addModel(Model $model, bool $isAssigned): bool
+	/** @return bool false if the write has to be added as a statement instead */
+	public function addModel(Model $model): bool
 	{
 		$row = self::rowOf($model);
-		if ($row === null || $this->records >= self::MAX_RECORDS) {
+		$original = $model->getRawOriginal();
+		$attributes = $model->getAttributes();
+		// A model does not know what it replaces in a column that it has not read.
+		if ($row === null || count($this->values) >= self::MAX_ROWS || array_diff_key($attributes, $original) !== []) {
 			return false;
 		}
-		$this->records++;
-		$original = $model->getRawOriginal();
-		foreach ($model->getAttributes() as $column => $value) {
-			if (!array_key_exists($column, $original)) {
-				// The model does not know what it replaces.
-				return false;
-			}
+		$values = $this->values[$row] ?? [];
+		if ($values === true || $this->records++ >= self::MAX_RECORDS) {
+			return $this->values[$row] = true;
+		}
+		foreach ($attributes as $column => $value) {
 			if ($value !== $original[$column]) {
-				$this->values[$row][$column][] = self::brief($original[$column]);
-				if ($isAssigned) {
-					$this->values[$row][$column][] = self::brief($value);
-				}
+				$values[$column] = [...$values[$column] ?? [], self::brief($original[$column]), self::brief($value)];
 			}
 		}
+		$this->values[$row] = $values;
 		return true;
 	}
 
@@ -78,21 +79,32 @@ final class OwnWrites
 		}
 	}
 
-	/** Whether one of these writes can be why the column no longer has the model's original value. */
-	public function explain(Model $model, string $column): bool
+	/**
+	 * Whether these writes can be why the column no longer has the model's original value.
+	 *
+	 * @param array<mixed> $row as it is stored now
+	 */
+	public function explain(Model $model, string $column, array $row): bool
 	{
-		$original = self::brief($model->getRawOriginal($column));
-		foreach ($this->values[self::rowOf($model) ?? ''][$column] ?? [] as $value) {
-			if (StoredValue::mayBeFrom($model, $value, $original)) {
-				return true;
-			}
+		$values = $this->values[self::rowOf($model) ?? ''] ?? [];
+		// A foreign key becomes NULL when its target is deleted.
+		if ($values === true || ($this->hasDeleted && $row[$column] === null)) {
+			return true;
+		}
+		$hasHad = static fn (mixed $value): bool => array_filter(
+			$values[$column] ?? [],
+			static fn (mixed $own): bool => StoredValue::mayBeSame($model, $column, $value, $own, wasSaved: true)
+				|| StoredValue::mayBeSame($model, $column, $own, $value, wasSaved: true),
+		) !== [];
+		if ($hasHad($model->getRawOriginal($column)) && $hasHad($row[$column])) {
+			return true;
 		}
 		$table = preg_quote($model->getConnection()->getTablePrefix() . Str::afterLast($model->getTable(), '.'), '/');
 		$assigns = '/(?<!\w)' . preg_quote($column, '/') . '["`\]]?\s*+=/i';
 		foreach ($this->statements as $sql => $runs) {
 			// If PCRE gives up, the statement counts.
 			if (preg_match("/(?<!\\w)$table(?!\\w)/i", $sql) !== 0 && preg_match($assigns, $sql) !== 0) {
-				if (array_filter($runs, static fn (array $conditions): bool => self::allow($conditions, $model)) !== []) {
+				if (array_filter($runs, static fn (array $one): bool => self::allow($one, $model, $row)) !== []) {
 					return true;
 				}
 			}
@@ -120,10 +132,18 @@ final class OwnWrites
 		return $conditions;
 	}
 
-	/** @param array<string, list<string>> $conditions */
-	private static function allow(array $conditions, Model $model): bool
+	/**
+	 * @param array<string, list<string>> $conditions
+	 * @param array<mixed> $row
+	 */
+	private static function allow(array $conditions, Model $model, array $row): bool
 	{
-		foreach (array_intersect_key(RowKey::values($model), $conditions) as $column => $value) {
+		// Only rely on the key and on integers that have not changed, because other values have many forms.
+		$isSteady = static fn (mixed $value, int|string $column): bool => is_int($value)
+			&& $value === $model->getRawOriginal((string) $column)
+			&& array_filter($conditions[$column], is_numeric(...)) === $conditions[$column];
+		$steady = array_filter(array_intersect_key($row, $conditions), $isSteady, ARRAY_FILTER_USE_BOTH);
+		foreach (array_intersect_key(RowKey::values($model), $conditions) + $steady as $column => $value) {
 			// Loosely, because a database finds the row 7 for "007".
 			if (!in_array(self::fold($value), $conditions[$column])) {
 				return false;
@@ -143,9 +163,10 @@ final class OwnWrites
 		return $key === null ? null : $model->getTable() . ' ' . self::fold($key);
 	}
 
+	/** An expression stands for any value. */
 	private static function brief(mixed $value): mixed
 	{
 		$value = is_resource($value) ? RowKey::bytes($value) : $value;
-		return is_string($value) && strlen($value) > self::MAX_LENGTH ? hash('xxh128', $value) : $value;
+		return is_string($value) && strlen($value) > self::MAX_LENGTH ? new Expression('') : $value;
 	}
 }

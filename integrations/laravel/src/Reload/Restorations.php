@@ -8,6 +8,7 @@ use Illuminate\Contracts\Database\ModelIdentifier;
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Connection;
 use Illuminate\Database\Eloquent\Model;
+use RedisLock\Laravel\Support\CallStack;
 use WeakMap;
 use WeakReference;
 
@@ -36,6 +37,8 @@ final class Restorations
 	/** How often the job has used a database, apart from the restorations before its work. */
 	public int $uses = 0;
 
+	public int $usesAtWork = 0;
+
 	/** Whether the watch has ended while the job was still running. */
 	public bool $hasGap = false;
 
@@ -58,7 +61,7 @@ final class Restorations
 	public static function forgetFinished(): void
 	{
 		foreach (self::$jobs ?? [] as $queued => $seen) {
-			if ($seen->all !== [] && $queued->isDeletedOrReleased() && !Watcher::isRunning($queued)) {
+			if ($seen->all !== [] && $queued->isDeletedOrReleased() && !CallStack::read()->has($queued, 'fire')) {
 				$seen->given = new WeakMap();
 				$seen->all = [];
 			}

@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Reload;
 
 use BackedEnum;
 use Illuminate\Database\Eloquent\Model;
+use ReflectionMethod;
 use Stringable;
 
 /**
@@ -16,6 +17,9 @@ use Stringable;
  */
 final class RowKey
 {
+	/** @var array<string, bool> by class: whether its own queue ID tells its rows apart */
+	private static array $hasOwnId = [];
+
 	/**
 	 * @param list<string>|null $columns by default, the key's. Some packages give a model several key columns
 	 * @return array<string, mixed> by column. Empty if the model lacks a part of its key
@@ -39,8 +43,35 @@ final class RowKey
 	 */
 	public static function of(Model $model, ?array $columns = null): ?string
 	{
+		if ($columns === null && self::hasOwnId($model)) {
+			$isClean = $model->getAttributes() === $model->getRawOriginal();
+			$id = self::ownId($isClean ? $model : (clone $model)->setRawAttributes($model->getRawOriginal()));
+			if ($id !== null) {
+				return $id;
+			}
+		}
 		$key = self::values($model, $columns);
 		return $key === [] ? null : self::text(count($key) === 1 ? reset($key) : $key);
+	}
+
+	/** Such a model's $primaryKey can be missing, or name only one of several columns. */
+	public static function hasOwnId(Model $model): bool
+	{
+		if (isset(self::$hasOwnId[$model::class])) {
+			return self::$hasOwnId[$model::class];
+		}
+		$isOwn = static fn (string $method): bool => (new ReflectionMethod($model, $method))->class !== Model::class;
+		// An encrypted ID differs each time, and a pivot's needs the names that only its relation gives it.
+		return self::$hasOwnId[$model::class] = !method_exists($model, 'getRelatedKey')
+			&& array_filter(['getQueueableId', 'getKey'], $isOwn) !== []
+			&& self::ownId($model) === self::ownId(clone $model);
+	}
+
+	private static function ownId(Model $model): ?string
+	{
+		// A strict model throws for a column that was not selected.
+		$id = rescue($model->getQueueableId(...), report: false);
+		return $id === null ? null : self::text($id);
 	}
 
 	/** Gives 7 and "7" the same text, and likewise a UUID and its string. */

@@ -11,6 +11,8 @@ use Illuminate\Database\Connection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Query\Builder;
 use Illuminate\Support\Testing\Fakes\EventFake;
+use RedisLock\Laravel\Support\CallStack;
+use RedisLock\Laravel\Support\QueryHooks;
 use RedisLock\Laravel\Writes\ConnectionName;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Worker\Printable;
@@ -48,6 +50,7 @@ final class StaleSaves
 	{
 		$this->current = new WeakMap();
 		$this->writes = new OwnWrites();
+		QueryHooks::$active[self::class] = $this->beforeStatement(...);
 		$events?->listen(self::EVENTS, static fn (string $event, array $models) => self::markCurrent($models[0] ?? null));
 	}
 
@@ -63,6 +66,7 @@ final class StaleSaves
 			unset($check->locks[$lock]);
 			if ($check->locks === []) {
 				self::$active = null;
+				unset(QueryHooks::$active[self::class]);
 				foreach (self::EVENTS as $event) {
 					$check->events?->forget($event);
 				}
@@ -78,9 +82,16 @@ final class StaleSaves
 	}
 
 	/** @throws StaleModelException */
-	public static function beforeStatement(Connection $db, string $sql): void
+	private function beforeStatement(Connection $db, string $sql): void
 	{
-		if (self::$active === null || !OwnWrites::mayUpdate($sql) || $db->pretending()) {
+		if (str_starts_with($sql, 'select ')) {
+			if (str_ends_with($sql, ' limit 1')) {
+				// refresh() reads into a second object, and only that one is announced.
+				self::markCurrent(CallStack::find(Model::class, 'refresh', self::DEPTH));
+			}
+			return;
+		}
+		if ($db->pretending() || !$this->writes->mayUpdate($sql)) {
 			return;
 		}
 		$query = null;
@@ -92,45 +103,57 @@ final class StaleSaves
 			} elseif ($method === 'fireModelEvent' || $method === 'dispatch') {
 				// The statement is a listener's.
 				break;
-			} elseif ($object instanceof Model && $query?->from === $object->getTable()) {
-				if ($method === 'performUpdate') {
-					self::$active->check($object, $query, $db);
+			} elseif ($object instanceof Model && ($method === 'performUpdate' || $method === 'incrementOrDecrement')) {
+				if ($query?->from === $object->getTable()) {
+					$this->check($object, $query, $db, $sql);
+					if ($this->writes->addModel($object)) {
+						return;
+					}
 				}
-				$isOwn = $method === 'performUpdate' || $method === 'incrementOrDecrement';
-				if ($isOwn && self::$active->writes->addModel($object, isAssigned: $method === 'performUpdate')) {
-					return;
-				}
+				break;
 			}
 		}
-		self::$active->writes->addStatement($sql, $query);
+		$this->writes->addStatement($sql, $query);
 	}
 
-	private function check(Model $model, Builder $update, Connection $db): void
+	private function check(Model $model, Builder $update, Connection $db, string $sql): void
 	{
 		// What an outer lock has read is from before an inner one.
 		$isCurrent = ($this->current[$model] ?? 0) >= array_key_last($this->locks);
 		if ($isCurrent || Scope::claimsOn(ConnectionName::of($db)) === []) {
 			return;
 		}
-		// A touch() and an expression do not depend on the model's values.
-		$written = array_filter($model->getDirty(), static fn (mixed $value): bool => !$value instanceof Expression);
+		$written = array_intersect_key($model->getDirty(), $model->getRawOriginal());
 		unset($written[(string) $model->getUpdatedAtColumn()]);
-		if (array_intersect_key($written, $model->getRawOriginal()) === []) {
+		// A touch(), an increment() and an expression do not depend on the model's values.
+		$assigned = array_filter(
+			$written,
+			static function (mixed $value, int|string $column) use ($update, $sql): bool {
+				$name = $update->getGrammar()->wrap((string) $column);
+				return !$value instanceof Expression && str_contains($sql, "$name = ?");
+			},
+			ARRAY_FILTER_USE_BOTH,
+		);
+		if ($written === []) {
 			return;
 		}
-		$outdated = self::outdatedColumns($model, self::rowOf($update, $db));
+		$row = self::rowOf($update, $db);
+		$outdated = self::outdatedColumns($model, $row);
+		$isRivals = fn (int|string $column): bool => !$this->writes->explain($model, (string) $column, $row);
+		$outdated = array_filter($outdated, $isRivals, ARRAY_FILTER_USE_KEY);
 		if ($outdated === []) {
 			self::markCurrent($model);
 		}
-		foreach (array_keys(array_intersect_key($outdated, $written)) as $column) {
-			if (!$this->writes->explain($model, (string) $column)) {
-				throw new StaleModelException(sprintf(
-					'This %s was read before the lock, and its column "%s" has changed since, so saving it would '
-						. 'overwrite that change. Load the model under the lock, or call refresh() there before you use it',
-					$model::class,
-					Printable::text((string) $column),
-				));
+		foreach (array_keys(array_intersect_key($outdated, $assigned)) as $column) {
+			if (StoredValue::wasSaved($model) && StoredValue::isConverted($model, (string) $column, $update, $db)) {
+				continue;
 			}
+			throw new StaleModelException(sprintf(
+				'This %s was read before the lock, and its column "%s" has changed since, so saving it would overwrite '
+					. 'that change. Load the model under the lock, or call refresh() there before you use it',
+				$model::class,
+				Printable::text((string) $column),
+			));
 		}
 	}
 
@@ -153,8 +176,9 @@ final class StaleSaves
 	private static function outdatedColumns(Model $model, array $row): array
 	{
 		$original = $model->getRawOriginal();
+		$wasSaved = StoredValue::wasSaved($model);
 		$differs = static fn (mixed $value, int|string $column): bool => array_key_exists($column, $original)
-			&& !StoredValue::mayBeFrom($model, $value, $original[$column]);
+			&& !StoredValue::mayBeSame($model, (string) $column, $value, $original[$column], $wasSaved);
 		$outdated = array_filter($row, $differs, ARRAY_FILTER_USE_BOTH);
 		if ($outdated === []) {
 			return [];

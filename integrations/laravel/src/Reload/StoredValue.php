@@ -7,7 +7,11 @@ namespace RedisLock\Laravel\Reload;
 use BackedEnum;
 use DateTimeInterface;
 use Illuminate\Contracts\Database\Query\Expression;
+use Illuminate\Contracts\Support\Arrayable;
+use Illuminate\Database\Connection;
 use Illuminate\Database\Eloquent\Model;
+use Illuminate\Database\Query\Builder;
+use Illuminate\Support\Str;
 use Stringable;
 
 /**
@@ -19,42 +23,117 @@ final class StoredValue
 {
 	private const DATE = '/^\d{4}-\d\d?-\d\d?([ T][\d:.]++ ?(Z|[+-][\d:]++)?)?$/';
 
-	/** Whether the database can have made the stored value from the model's, if the model has ever been saved. */
-	public static function mayBeFrom(Model $model, mixed $stored, mixed $known): bool
+	/** Only allows for the type, such as true for 1. PostgreSQL returns bytes as a stream. */
+	public static function isSame(mixed $stored, mixed $known): bool
 	{
-		if (Merge::isSame($stored, $known) || $known instanceof Expression) {
+		if ($stored === $known) {
 			return true;
 		}
-		if ($stored === null || $known === null || (!$model->wasRecentlyCreated && $model->getChanges() === [])) {
+		$stored = self::plain($stored);
+		$known = self::plain($known);
+		$isLoose = (is_object($stored) && is_object($known))
+			|| (is_numeric($stored) && is_numeric($known) && gettype($stored) !== gettype($known));
+		return $isLoose ? $stored == $known : $stored === $known;
+	}
+
+	/**
+	 * Whether the two can be the same value of the model's column.
+	 *
+	 * @param bool $wasSaved the database may have converted the known value
+	 */
+	public static function mayBeSame(Model $model, string $column, mixed $stored, mixed $known, bool $wasSaved): bool
+	{
+		if (self::isSame($stored, $known) || $known instanceof Expression) {
+			return true;
+		}
+		if ($stored === null || $known === null) {
 			return false;
 		}
-		$stored = self::text($stored);
-		$known = self::text($known);
+		// Merely reading a cast can encode its JSON anew, or encrypt it again.
+		$json = is_string($stored) && is_string($known) ? json_decode($stored, true) : null;
+		return (is_array($json) && self::sorted($json) === self::sorted(json_decode($known, true)))
+			|| ($model->hasCast($column) && rescue(fn () => self::castsAlike($model, $column, $stored, $known), false, false))
+			|| ($wasSaved && self::mayBeConverted(self::text($stored), self::text($known)));
+	}
+
+	public static function wasSaved(Model $model): bool
+	{
+		return $model->wasRecentlyCreated || $model->getChanges() !== [];
+	}
+
+	/**
+	 * Asks the database whether the column holds its own form of the model's original value, such as 09:00:00 for "9:00".
+	 *
+	 * @param Builder $row selects the model's row
+	 */
+	public static function isConverted(Model $model, string $column, Builder $row, Connection $db): bool
+	{
+		$known = $db->prepareBindings([$model->getRawOriginal($column)])[0];
+		// Ask only about a value that the model has sent itself, and that the column has therefore accepted.
+		$wasSent = $model->wasRecentlyCreated || array_key_exists($column, $model->getChanges());
+		if (!$wasSent || !is_scalar($known) || !mb_check_encoding((string) $known)) {
+			return false;
+		}
+		$query = $row->clone()->selectRaw('1')->lockForUpdate();
+		if ($db->getDriverName() === 'pgsql') {
+			// Not every type has an equality, and an error would abort the transaction.
+			$name = $query->getGrammar()->wrap($column);
+			$table = $query->getGrammar()->wrapTable(Str::afterLast($model->getTable(), '.'));
+			$values = json_encode([$column => (string) $known]);
+			// @phpstan-ignore argument.type (both names are quoted)
+			$query->whereRaw("(json_populate_record($table.*, ?)).$name::text = $name::text", [$values]);
+		} else {
+			$query->where($column, (string) $known);
+		}
+		return $db->selectOne($query->toSql(), $query->getBindings(), false) !== null;
+	}
+
+	private static function plain(mixed $value): mixed
+	{
+		return is_resource($value) ? RowKey::bytes($value) : (is_bool($value) ? (int) $value : $value);
+	}
+
+	private static function castsAlike(Model $model, string $column, mixed $stored, mixed $known): bool
+	{
+		$cast = static function (mixed $raw) use ($model, $column): string {
+			$copy = $model->newInstance()->setRawAttributes([$column => $raw] + $model->getRawOriginal());
+			$value = $copy->getAttributeValue($column);
+			return serialize(self::sorted($value instanceof Arrayable ? $value->toArray() : $value));
+		};
+		return $cast($stored) === $cast($known);
+	}
+
+	/** A JSON column has its own order of keys, and may write 1.0 as 1. */
+	private static function sorted(mixed $value): mixed
+	{
+		if (is_array($value)) {
+			ksort($value, SORT_STRING);
+			return array_map(self::sorted(...), $value);
+		}
+		return is_float($value) && abs($value) < 2 ** 53 && $value === floor($value) ? (int) $value : $value;
+	}
+
+	private static function mayBeConverted(string $stored, string $known): bool
+	{
 		if (is_numeric($stored) && is_numeric($known)) {
 			// A column rounds to its scale.
-			$scale = strlen((string) strrchr($stored, '.')) - 1;
-			$isRounded = str_contains($known, '.') && abs($stored - $known) <= 0.5000001 * 10 ** -max($scale, 0);
-			return $stored == $known || $isRounded;
+			$scale = max(strlen((string) strrchr($stored, '.')) - 1, 0);
+			return $stored == $known || (str_contains($known, '.') && abs($stored - $known) <= 0.5000001 * 10 ** -$scale);
 		}
 		if (preg_match(self::DATE, $stored) === 1 && preg_match(self::DATE, $known) === 1) {
 			return self::isSameTime($stored, $known);
 		}
-		$json = json_decode($stored, true);
-		if (is_array($json)) {
-			return $json == json_decode($known, true);
-		}
-		// CHAR pads its text, TIME adds its seconds, and UUID and ENUM have their own case.
-		return in_array(strtolower(rtrim($stored)), [strtolower(rtrim($known)), "$known:00"], true);
+		// CHAR pads its text, and UUID and ENUM have their own case.
+		return strtolower(rtrim($stored)) === strtolower(rtrim($known));
 	}
 
 	private static function text(mixed $value): string
 	{
 		return match (true) {
-			is_bool($value) => $value ? '1' : '0',
 			$value instanceof DateTimeInterface => $value->format('Y-m-d H:i:s'),
 			is_array($value) => (string) json_encode($value),
 			is_object($value) && !$value instanceof Stringable && !$value instanceof BackedEnum => $value::class,
-			default => RowKey::text($value),
+			default => RowKey::text(self::plain($value)),
 		};
 	}
 

@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Reload;
 
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Eloquent\ModelNotFoundException;
+use RedisLock\Laravel\Support\DatabaseConnections;
 use RuntimeException;
 
 /**
@@ -33,6 +34,10 @@ final class UnseenModels
 		}
 		if ($this->hasGap && !isset($this->seen->given[$holder])) {
 			return $variable !== null || !Restorer::queuesAsUsual($holder);
+		}
+		if ($variable !== null && !in_array($model->getConnection(), DatabaseConnections::open(), true)) {
+			// We do not see the queries of a connection that the model has made itself.
+			return true;
 		}
 		// An own method can take the model from a cache, and then uses no connection.
 		return $variable !== null && !Restorer::restoresAsUsual($holder)

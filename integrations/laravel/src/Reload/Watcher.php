@@ -8,44 +8,43 @@ use Closure;
 use Illuminate\Contracts\Database\ModelIdentifier;
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Connection;
-use Illuminate\Database\ConnectionInterface;
-use Illuminate\Database\ConnectionResolverInterface;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Jobs\Job as BaseJob;
-use RedisLock\Laravel\Support\CallStack;
+use RedisLock\Laravel\Support\QueryHooks;
 use WeakReference;
 
 /**
  * Watches Laravel restore a job's models, so that the reload needs nothing from the payload. Whenever a restoration
  * asks for its connection or sends a query, the call and its identifier are on the stack.
  *
- * From the start of a job until its work, this object wraps Eloquent's connection resolver. Model events would not do,
+ * From the start of a job until its work, it wraps Eloquent's connection resolver. Model events would not do,
  * because a cache, a listener or withoutEvents() hides them, and because they cost time for each row.
  *
  * @internal
  */
-final class Watcher implements ConnectionResolverInterface
+final class Watcher
 {
 	/** Each look costs a backtrace, and we cannot tell when a handler of the application's own begins its work. */
 	private const MAX_USES = 200;
+
+	/** A job can be an envelope, which looks something up and then unserializes another job. */
+	private const MAX_USES_AT_WORK = 3;
 
 	public static bool $isOn = false;
 
 	private static bool $isPaused = false;
 
-	private function __construct(private readonly ConnectionResolverInterface $resolver)
-	{
-	}
-
 	/** Call it before Laravel restores a job. */
 	public static function start(): void
 	{
 		self::$isOn = true;
+		// A model that overrides getConnection() does not ask Eloquent's resolver.
+		QueryHooks::$active[self::class] = self::notice(...);
 		Restorations::forgetFinished();
 		$resolver = Model::getConnectionResolver();
-		if ($resolver !== null && !$resolver instanceof self && !$resolver instanceof CurrentRows) {
-			Model::setConnectionResolver(new self($resolver));
+		if ($resolver !== null && !$resolver instanceof WatchedResolver && !$resolver instanceof CurrentRows) {
+			Model::setConnectionResolver(new WatchedResolver($resolver, self::notice(...)));
 		}
 	}
 
@@ -61,15 +60,10 @@ final class Watcher implements ConnectionResolverInterface
 		}
 	}
 
-	public static function isRunning(Job $queued): bool
-	{
-		return CallStack::read()->has($queued, 'fire');
-	}
-
 	/** Records the restoration that is using the connection, and ends the watch once every running job is at work. */
-	public static function notice(Connection $db): void
+	private static function notice(Connection $db): void
 	{
-		if (self::$isPaused) {
+		if (self::$isPaused || !self::$isOn) {
 			return;
 		}
 		$frames = debug_backtrace();
@@ -88,7 +82,7 @@ final class Watcher implements ConnectionResolverInterface
 			if (!$isRestoring || $isAtWork) {
 				$seen->uses++;
 			}
-			$isOver = !$isRestoring && ($isAtWork ? !self::mayUnpack($queued, $seen, $command) : self::isDone($queued));
+			$isOver = !$isRestoring && ($isAtWork ? ++$seen->usesAtWork >= self::MAX_USES_AT_WORK : self::isDone($queued));
 			$isNeeded = $isNeeded || (!$isOver && $seen->uses < self::MAX_USES);
 			$jobs[] = [$seen, $command];
 			$from = $to;
@@ -98,37 +92,6 @@ final class Watcher implements ConnectionResolverInterface
 		}
 	}
 
-	/** @param string|\UnitEnum|null $name */
-	public function connection($name = null): ConnectionInterface
-	{
-		$db = $this->resolver->connection($name);
-		if (self::$isOn && $db instanceof Connection) {
-			self::notice($db);
-		}
-		return $db;
-	}
-
-	public function getDefaultConnection(): string
-	{
-		return $this->resolver->getDefaultConnection();
-	}
-
-	/** @param string $name */
-	public function setDefaultConnection($name): void
-	{
-		$this->resolver->setDefaultConnection($name);
-	}
-
-	/**
-	 * Applications treat Eloquent's resolver as the database manager that it usually is.
-	 *
-	 * @param array<mixed> $arguments
-	 */
-	public function __call(string $method, array $arguments): mixed
-	{
-		return $this->resolver->$method(...$arguments);
-	}
-
 	/** Whether Laravel's handler has nothing left to restore. Another handler can delete the job before it begins. */
 	private static function isDone(Job $queued): bool
 	{
@@ -136,19 +99,11 @@ final class Watcher implements ConnectionResolverInterface
 			&& $queued->isDeletedOrReleased();
 	}
 
-	/**
-	 * Whether the job may be an envelope, which unserializes another job in its work. This only prolongs the watch. A
-	 * text that contains the word causes no restoration, and so there is nothing more to see.
-	 */
-	private static function mayUnpack(Job $queued, Restorations $seen, ?object $command): bool
-	{
-		return $seen->all === [] && empty($command->chained) && str_contains($queued->getRawBody(), 'ModelIdentifier');
-	}
-
 	/** @param list<array{Restorations, object|null}> $jobs those that are running, each with its command */
 	private static function stop(array $jobs): void
 	{
 		self::$isOn = false;
+		unset(QueryHooks::$active[self::class]);
 		foreach ($jobs as [$seen, $command]) {
 			if (!$seen->hasGap && $command !== null) {
 				$seen->command = WeakReference::create($command);
@@ -156,8 +111,8 @@ final class Watcher implements ConnectionResolverInterface
 			$seen->hasGap = true;
 		}
 		$resolver = Model::getConnectionResolver();
-		if ($resolver instanceof self) {
-			Model::setConnectionResolver($resolver->resolver);
+		if ($resolver instanceof WatchedResolver) {
+			Model::setConnectionResolver($resolver->inner);
 		}
 	}
 

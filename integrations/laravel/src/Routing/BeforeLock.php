@@ -9,7 +9,7 @@ use Illuminate\Database\Eloquent\Builder;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Http\Request;
-use RedisLock\Laravel\Checkpoint\Hooks;
+use RedisLock\Laravel\Support\QueryHooks;
 use ReflectionFunction;
 use WeakMap;
 use WeakReference;
@@ -35,11 +35,15 @@ final class BeforeLock
 		$this->fromTest = new WeakMap();
 	}
 
-	/** Call it when a request begins. With actingAs(), a user has what the test has set or an earlier request has loaded. */
-	public static function rememberUsers(Request $request): void
+	/**
+	 * Call it when a request begins. With actingAs(), a user has what the test has set or an earlier request has loaded.
+	 *
+	 * @param array<mixed> $users
+	 */
+	public static function rememberUsers(Request $request, array $users): void
 	{
 		if (!isset(self::$requests[$request])) {
-			array_map(self::of($request)->remember(...), RouteUsers::usersOfGuards());
+			array_map(self::of($request)->remember(...), $users);
 		}
 	}
 
@@ -48,12 +52,12 @@ final class BeforeLock
 	{
 		$before = self::of($request);
 		$reference = WeakReference::create($request);
-		Hooks::$beforeRouteLock = static function () use ($before, $reference): void {
+		QueryHooks::$active[self::class] = static function () use ($before, $reference): void {
 			// The request may have been refused before its lock.
 			if ($reference->get() === app('request')) {
 				$before->noticeQuery();
 			} else {
-				Hooks::$beforeRouteLock = null;
+				unset(QueryHooks::$active[self::class]);
 			}
 		};
 	}
@@ -61,7 +65,7 @@ final class BeforeLock
 	/** If only the route's controller lists its lock, nothing has been watched. */
 	public static function end(Request $request): self
 	{
-		Hooks::$beforeRouteLock = null;
+		unset(QueryHooks::$active[self::class]);
 		return self::of($request);
 	}
 
