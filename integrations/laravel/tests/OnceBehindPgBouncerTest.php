@@ -19,7 +19,7 @@ final class OnceBehindPgBouncerTest extends DatabaseTestCase
 		$inJob = fn (string $id) =>
 			$this->runSynchronously(static fn () => Fenced::once($id, $write), [Fenced::writes('a')]);
 		$plain = static fn (string $id) => (new FenceGuard(DB::getPdo()))->once('b', 1, $id, $write);
-		$this->assertSame([true, null, true, null], [$inJob('1'), $plain('1'), $plain('2'), $inJob('2')]);
+		$this->assertSame([true, false, true, null], [$inJob('1'), $plain('1'), $plain('2'), $inJob('2')]);
 		$this->assertSame(2, $this->database->committed());
 	}
 }

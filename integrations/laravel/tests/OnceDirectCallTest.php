@@ -6,7 +6,6 @@ namespace RedisLock\Laravel\Tests;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Queue\Jobs\SyncJob;
-use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\DB;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
@@ -82,8 +81,7 @@ final class OnceDirectCallTest extends DatabaseTestCase
 		};
 		$calls = [
 			static fn () => $service->run(self::job()),
-			static fn () => Bus::dispatchNow(self::job()),
-			static fn () => Bus::dispatch($notQueued),
+			static fn () => app()->call([$notQueued, 'handle']),
 			// A job that a queue has delivered has already been through its middleware.
 			static fn () => self::job()->setJob(new SyncJob(app(), '{}', 'sync', 'sync'))->handle(),
 			fn () => $this->callerIn('routes')(self::job()),

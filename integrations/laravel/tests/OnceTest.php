@@ -164,7 +164,7 @@ final class OnceTest extends DatabaseTestCase
 		$uses = [
 			$once,
 			fn () => $this->runSynchronously($once, []),
-			fn () => $this->runSynchronously($once, [new Fenced('a')]),
+			fn () => $this->runSynchronously($once, [(new Fenced('a'))->fenceWrites(false)]),
 			fn () => $this->runSynchronously($once, [(new Fenced('a'))->atMost(2)]),
 			fn () => $this->runSynchronously($once, [Fenced::writes('a')->fenceWrites('second')]),
 			fn () => $this->runSynchronously(fn () => Unfenced::run($once), [Fenced::writes('a')]),

@@ -20,6 +20,7 @@ use Illuminate\Support\Facades\Route;
 use Illuminate\Support\Facades\Schedule;
 use LogicException;
 use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Reload\StaleModelException;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\LostException;
 use RedisLock\Pdo\StaleFenceException;
@@ -46,17 +47,17 @@ final class RunInApplicationTest extends RunTestCase
 		$this->assertCounters(11, 0);
 	}
 
-	public function testWarnedARouteModelThatIsNotRefreshed(): void
+	public function testARouteModelThatIsNotRefreshedIsRefused(): void
 	{
 		$this->route(function (Counter $counter): int {
 			$this->addTenElsewhere();
 			return self::fenced(static fn (): int => self::add($counter));
 		});
-		$this->getJson('/1')->assertOk();
-		$this->assertCounters(1, 0);
+		$this->getJson('/1')->assertServerError();
+		$this->assertCounters(10, 0);
 	}
 
-	public function testWarnedTheSignedInUser(): void
+	public function testTheSignedInUserFromBeforeTheLockIsRefused(): void
 	{
 		$user = new class () extends Counter implements User {
 			use Authenticatable;
@@ -65,8 +66,9 @@ final class RunInApplicationTest extends RunTestCase
 		};
 		Auth::setUser($user->newQuery()->find(1));
 		$this->addTenElsewhere();
-		self::fenced(static fn (): int => self::add(auth()->user()));
-		$this->assertCounters(1, 0);
+		$saves = static fn () => self::fenced(static fn (): int => self::add(auth()->user()));
+		$this->assertThrows($saves, StaleModelException::class);
+		$this->assertCounters(10, 0);
 	}
 
 	public function testATransactionThatWasBegunWithSqlReadsCurrentRows(): void
