@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\ScriptedJob;
 use Closure;
+use Illuminate\Queue\WorkerOptions;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Schema;
@@ -114,7 +115,8 @@ final class DefaultFenceTest extends RunTestCase
 		$stale = fn () => $this->job(fn () => [$inTenant($this->pay(...)), $this->addTooLate()]);
 		$this->assertThrows($stale, StaleFenceException::class);
 		$lost = static fn () => $inTenant(static fn () => [Cache::lock('counter:1')->forceRelease(), self::add()]);
-		$this->assertThrows(fn () => $this->job($lost), fn (\Exception $it) => str_contains("$it", LostException::class));
+		$isLoss = fn (\Exception $it) => str_contains("$it", LostException::class);
+		$this->assertThrows(fn () => $this->job($lost), $isLoss);
 		$this->assertSame([4, [4]], [$this->payments, $this->column('SELECT n FROM tenant.counters WHERE id = 1')]);
 		$this->assertCounters(11, 0);
 	}
@@ -143,7 +145,7 @@ final class DefaultFenceTest extends RunTestCase
 	{
 		$this->prepare('sqlite');
 		config(['queue.default' => $queue]);
-		$work = fn () => $this->workNextJob($queue, $this->id, new \Illuminate\Queue\WorkerOptions(sleep: 0, maxTries: 1));
+		$work = fn () => $this->workNextJob($queue, $this->id, new WorkerOptions(sleep: 0, maxTries: 1));
 		$forms = [new Fenced('a'), Fenced::writes('a')->waitFor(0), (new Fenced('a'))->atMost(1)];
 		foreach ($forms as $done => $fenced) {
 			dispatch(new ScriptedJob($this->pay(...), [$fenced]));

@@ -46,7 +46,8 @@ final class LockNameTest extends RunTestCase
 	{
 		$this->useDatabase('sqlite');
 		config(['cache.default' => 'stock']);
-		$isFree = static fn (string $store): bool => (bool) Cache::store($store)->lock('counter:1', 60)->get(fn () => true);
+		$isFree = static fn (string $store): bool =>
+			(bool) Cache::store($store)->lock('counter:1', 60)->get(fn () => true);
 		$this->assertSame([false, false], self::fenced(static fn () => [$isFree('stock'), $isFree('redislock')]));
 		$rival = fn () => (new Fenced('counter:1'))->run($this->fail(...));
 		Cache::lock('counter:1', 60)->get(fn () => $this->assertThrows($rival, NotAcquiredException::class));

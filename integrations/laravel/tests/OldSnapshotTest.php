@@ -25,8 +25,8 @@ final class OldSnapshotTest extends RunTestCase
 		'select 0 as n union select n from counters where id = 1 order by n desc limit 1',
 		'(select n from counters where id = 1) union (select n from counters where id = 2) order by n desc',
 		'with c as (select n from counters where id = 1) select n from c',
-		'with recursive c as (select n, 0 as i from counters where id = 1 union all select n, i + 1 from c where i < 2) '
-			. 'select max(n) from c',
+		'with recursive c as (select n, 0 as i from counters where id = 1 union all '
+			. 'select n, i + 1 from c where i < 2) select max(n) from c',
 		'select n from first_counter',
 		'select n from counters where id = (select min(id) from counters) lock in share mode',
 		'select n + 0 * extract(year from now()) from counters where id = 1 for update skip locked',

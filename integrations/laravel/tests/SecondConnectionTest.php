@@ -51,7 +51,8 @@ final class SecondConnectionTest extends RunTestCase
 		$count = 0;
 		foreach ($callbacks as $id => $callback) {
 			$once = static fn (Closure $end) => Once::run($id, static fn () => [self::add(), $callback(), $end()]);
-			$this->assertThrows(static fn () => $once(static fn () => throw new DomainException()), DomainException::class);
+			$fails = static fn () => $once(static fn () => throw new DomainException());
+			$this->assertThrows($fails, DomainException::class);
 			$this->assertSame([$count, $count], $this->committed(), $id);
 			$this->assertTrue($once(static fn () => null));
 			$this->assertNull($once($this->fail(...)));
@@ -74,7 +75,8 @@ final class SecondConnectionTest extends RunTestCase
 			],
 			'a new session' => static fn () => [self::credit(), DB::purge('billing'), self::billed()],
 			'a nested call' => static fn () => Once::run(uniqid(), self::credit(...)),
-			'the same database' => static fn () => DB::connection('second')->table('notes')->insert(['body' => uniqid()]),
+			'the same database' => static fn () =>
+				DB::connection('second')->table('notes')->insert(['body' => uniqid()]),
 		];
 		foreach ($callbacks as $id => $callback) {
 			$fails = static fn () => Once::run($id, static fn () => [$callback(), throw new DomainException()]);

@@ -41,9 +41,7 @@ final class UnfinishedWork
 		$hasQueue = $queued !== null && $queued === ($job->job ?? null) && !$queued instanceof SyncJob;
 		try {
 			$result = $work();
-			if ($check->problem !== null) {
-				throw $check->problem;
-			}
+			$check->throwIfFlagged();
 			return $result;
 		} catch (UnfinishedException $problem) {
 			if (!$hasQueue || !$queued->isDeletedOrReleased()) {
@@ -84,7 +82,15 @@ final class UnfinishedWork
 		}
 		$check->problem ??= $problem;
 		if ($row->unfinished !== Unfinished::AfterCommit) {
-			self::afterCommits($db, static fn () => $check->problem === null ? null : throw $check->problem);
+			self::afterCommits($db, $check->throwIfFlagged(...));
+		}
+	}
+
+	/** It does nothing once the job has ended, although its caller's transaction may commit later. */
+	private function throwIfFlagged(): void
+	{
+		if ($this->problem !== null) {
+			throw $this->problem;
 		}
 	}
 

@@ -102,7 +102,8 @@ final class DefaultFence
 	private static function appliesTo(Connection $db): bool
 	{
 		$claims = Scope::claimsOn(ConnectionName::of($db));
-		return $claims !== [] && array_filter($claims, static fn (Claim $one): bool => !isset(self::$claims[$one])) === [];
+		$requested = array_filter($claims, static fn (Claim $one): bool => !isset(self::$claims[$one]));
+		return $claims !== [] && $requested === [];
 	}
 
 	/** Our question must not take the snapshot of a transaction whose isolation level is still to be set. */

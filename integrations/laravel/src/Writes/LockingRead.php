@@ -67,7 +67,8 @@ final class LockingRead
 	private static function tokens(string $sql, bool $hasEscapes): array
 	{
 		$texts = $hasEscapes ? '\'(?:[^\'\\\\]++|\\\\.)*+\'|"(?:[^"\\\\]++|\\\\.)*+"' : '\'[^\']*+\'|"[^"]*+"';
-		$pattern = "~`(?:information|performance)_schema`|(?:$texts|" . self::SKIPPED . ')(*SKIP)(*FAIL)|' . self::TOKENS . '~is';
+		$pattern = "~`(?:information|performance)_schema`|(?:$texts|" . self::SKIPPED . ')(*SKIP)(*FAIL)|'
+			. self::TOKENS . '~is';
 		if (preg_match_all($pattern, $sql, $found, PREG_OFFSET_CAPTURE) === false) {
 			throw new CannotFenceException('The query is too large to be turned into a locking read. Bind its texts as '
 				. 'parameters, or acquire the lock before the transaction begins');

@@ -31,9 +31,10 @@ final class OldSnapshot
 		if ($connections === []) {
 			return $work();
 		}
-		$pdos = array_combine(array_map(ConnectionName::of(...), $connections), array_map(self::pdoOf(...), $connections));
+		$names = array_map(ConnectionName::of(...), $connections);
+		$pdos = array_combine($names, array_map(self::pdoOf(...), $connections));
 		FencedWrites::prepare();
-		$scope = Scope::open([], array_keys($pdos));
+		$scope = Scope::open([], array_values($names));
 		self::$locks[spl_object_id($scope)] = [$scope, array_filter($pdos)];
 		try {
 			foreach ($connections as $db) {

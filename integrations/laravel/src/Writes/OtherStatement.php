@@ -16,7 +16,8 @@ use RedisLock\Pdo\Writes\Statement;
 final class OtherStatement
 {
 	/** Their writes are safe to repeat, and may only happen on a rare path that no test takes. */
-	private const LOGGERS = '/^(Monolog.Logger$|Laravel.(Pulse|Telescope).|Spatie.Activitylog.\w*Logger$|OwenIt.Auditing.)/';
+	private const LOGGERS = '/^(Monolog.Logger$|Laravel.(Pulse|Telescope).|Spatie.Activitylog.\w*Logger$'
+		. '|OwenIt.Auditing.)/';
 
 	public static function read(Connection $db, string $sql): Statement
 	{

@@ -88,7 +88,8 @@ final class TableAccess
 		if ($explained instanceof CannotFenceException) {
 			return $explained;
 		}
-		if (!in_array($problem->errorInfo[$raw->driver === 'pgsql' ? 0 : 1] ?? null, self::DENIED[$raw->driver], true)) {
+		$code = $problem->errorInfo[$raw->driver === 'pgsql' ? 0 : 1] ?? null;
+		if (!in_array($code, self::DENIED[$raw->driver], true)) {
 			throw $problem;
 		}
 		return new CannotFenceException(
