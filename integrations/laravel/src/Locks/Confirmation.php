@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Locks;
 
 use RedisLock\FailureException;
+use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\LocalFence;
 use RedisLock\Mutex;
 use WeakMap;
@@ -25,7 +26,17 @@ final class Confirmation
 	/** @var WeakMap<Mutex, float>|null */
 	private static ?WeakMap $pausedUntil = null;
 
-	public static function isHeld(Mutex|LocalFence $lock): bool
+	/** After a loss, it is a checkpoint. That spares catch blocks, which may still add a line to their own log. */
+	public static function of(Mutex|LocalFence $lock): bool
+	{
+		if (self::isHeld($lock)) {
+			return true;
+		}
+		Checkpoints::reach();
+		return false;
+	}
+
+	private static function isHeld(Mutex|LocalFence $lock): bool
 	{
 		if ($lock instanceof LocalFence || hrtime(true) / 1e9 < (self::$pausedUntil[$lock] ?? 0)) {
 			return $lock->isHeld();

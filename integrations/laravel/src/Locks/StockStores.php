@@ -4,8 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Locks;
 
+use Closure;
 use Illuminate\Cache\RedisStore;
-use RedisLock\Laravel\LockStores;
 use RedisLock\Laravel\Store;
 use ReflectionProperty;
 use WeakMap;
@@ -25,8 +25,12 @@ final class StockStores
 		$this->stores = new WeakMap();
 	}
 
-	/** It follows the prefix and the connections, which a tenancy package changes on the existing store. */
-	public function beside(RedisStore $store, LockStores $factory): Store
+	/**
+	 * It follows the prefix and the connections, which a tenancy package changes on the existing store.
+	 *
+	 * @param Closure(array<string, mixed>, \Illuminate\Contracts\Redis\Factory): Store $make
+	 */
+	public function beside(RedisStore $store, Closure $make): Store
 	{
 		$config = [
 			'connection' => (new ReflectionProperty(RedisStore::class, 'connection'))->getValue($store),
@@ -35,7 +39,7 @@ final class StockStores
 		];
 		$known = $this->stores[$store] ?? null;
 		if ($known === null || $known[0] !== $config) {
-			$known = $this->stores[$store] = [$config, $factory->make($config, $store->getRedis())];
+			$known = $this->stores[$store] = [$config, $make($config, $store->getRedis())];
 		}
 		return $known[1];
 	}

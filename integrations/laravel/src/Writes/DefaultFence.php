@@ -46,11 +46,11 @@ final class DefaultFence
 		self::$claims[$claim] = true;
 	}
 
-	/** As TableAccess::obstacle(). */
+	/** As TableProbe::obstacle(). */
 	public function obstacle(): ?CannotFenceException
 	{
 		$db = $this->db->get();
-		$obstacle = $db === null ? null : TableAccess::obstacle($db, $this->raw);
+		$obstacle = $db === null ? null : TableProbe::obstacle($db, $this->raw);
 		$this->canClaim = $obstacle === null;
 		return $obstacle;
 	}

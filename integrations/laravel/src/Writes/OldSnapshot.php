@@ -21,9 +21,6 @@ use RedisLock\Pdo\Writes\Scope;
  */
 final class OldSnapshot
 {
-	/** @var array<int, array{Scope, array<string, PDO>}> for each running lock, the transactions that began before it */
-	private static array $locks = [];
-
 	/** Runs the work of an exclusive lock, whether it fences its writes or not. */
 	public static function avoid(Closure $work): mixed
 	{
@@ -35,29 +32,15 @@ final class OldSnapshot
 		$pdos = array_combine($names, array_map(self::pdoOf(...), $connections));
 		FencedWrites::prepare();
 		$scope = Scope::open([], array_values($names));
-		self::$locks[spl_object_id($scope)] = [$scope, array_filter($pdos)];
 		try {
 			foreach ($connections as $db) {
 				self::follow($db);
 			}
-			return $work();
+			return CurrentReads::during($scope, array_filter($pdos), $work);
 		} finally {
-			unset(self::$locks[spl_object_id($scope)]);
 			$scope->close();
 			array_map(PdoSwitch::offIfUnused(...), $connections);
 		}
-	}
-
-	/** Returns the SQL to send instead. */
-	public static function currentRead(PDO $pdo, string $sql): string
-	{
-		foreach (self::$locks as [$scope, $pdos]) {
-			$name = array_search($pdo, $pdos, true);
-			if ($name !== false && in_array($scope, Scope::on((string) $name), true)) {
-				return LockingRead::of($sql, hasEscapes: str_contains((string) $pdo->quote('\\'), '\\\\'));
-			}
-		}
-		return $sql;
 	}
 
 	private static function isAffected(Connection $db): bool

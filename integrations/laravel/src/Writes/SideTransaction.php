@@ -11,7 +11,6 @@ use PDO;
 use PDOException;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use Throwable;
-use WeakMap;
 
 /**
  * Holds back the writes that a once() callback makes on another database, so that they commit just before its ID, or
@@ -27,9 +26,6 @@ final class SideTransaction
 	use DetectsLostConnections;
 
 	private const SAVEPOINT = 'SAVEPOINT redislock_side';
-
-	/** @var WeakMap<Connection, true>|null those that tell us before they begin a transaction */
-	private static ?WeakMap $hooked = null;
 
 	private ?Connection $db = null;
 
@@ -78,7 +74,6 @@ final class SideTransaction
 		}
 		$this->db = $db;
 		$this->pdo = $db->getPdo();
-		self::hook($db);
 		$this->step(static fn (PDO $pdo) => $pdo->exec(self::SAVEPOINT));
 		return true;
 	}
@@ -154,14 +149,5 @@ final class SideTransaction
 		$tables = static fn (Connection $db): array =>
 			[$db->getDatabaseName(), $db->getConfig('search_path') ?? 'public', $db->getTablePrefix()];
 		return $tables($db) === $tables($this->ofOnce);
-	}
-
-	private static function hook(Connection $db): void
-	{
-		self::$hooked ??= new WeakMap();
-		if (!isset(self::$hooked[$db])) {
-			self::$hooked[$db] = true;
-			$db->beforeStartingTransaction(static fn () => CallbackWatcher::commitSideTransactions());
-		}
 	}
 }

@@ -6,13 +6,12 @@ namespace RedisLock\Laravel\Writes;
 
 use Closure;
 use Illuminate\Database\Connection;
-use RedisLock\Laravel\Checkpoint\Checkpoints;
-use RedisLock\Laravel\Fences;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\LostException;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Unfenced;
+use RedisLock\Pdo\Writes\Claim;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\StatementKind;
 use RedisLock\Worker\Report;
@@ -38,6 +37,20 @@ final class UnfencedWrites
 
 	/** @var list<object> the connections of the running fencedTransaction() calls, which check the token themselves */
 	private static array $checked = [];
+
+	/** @var array<int, Closure(): bool> for each running lock, by the object id of its claim: whether it is held */
+	private static array $locks = [];
+
+	/** @param Closure(): bool $isHeld asks Redis */
+	public static function under(Claim $claim, Closure $isHeld, Closure $work): mixed
+	{
+		self::$locks[spl_object_id($claim)] = $isHeld;
+		try {
+			return $work();
+		} finally {
+			unset(self::$locks[spl_object_id($claim)]);
+		}
+	}
 
 	/**
 	 * @template T
@@ -71,17 +84,16 @@ final class UnfencedWrites
 		$overwrites = $statement->kind === StatementKind::Write && $statement->matches(self::OVERWRITES);
 		$name = ConnectionName::of($db);
 		// A once() of its own on that connection is what our other messages advise.
-		if ($overwrites && !CallbackWatcher::covers($db)) {
+		$isInOnce = array_column(array_column(Scope::on($name), 'once'), $name) !== [];
+		if ($overwrites && !$isInOnce) {
 			$problem = sprintf(self::PROBLEM, $name);
 			if (Environment::isDevelopment()) {
 				throw new CannotFenceException("$problem. " . self::REMEDY);
 			}
 			Unfenced::run(static fn () => Reporter::log(new Report('unfenced-write', $problem, self::REMEDY)));
 		}
-		if (!Fences::confirm(Scope::claimsOf(Scope::on(null)))) {
-			// A checkpoint spares catch blocks, which may still add a line to their own log.
-			Checkpoints::reach();
-			if ($overwrites) {
+		foreach (array_intersect_key(self::$locks, Scope::claimsOf(Scope::on(null))) as $isHeld) {
+			if (!$isHeld() && $overwrites) {
 				throw new LostException("The lock was lost before a write on the unfenced connection \"$name\"");
 			}
 		}

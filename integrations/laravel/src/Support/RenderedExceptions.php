@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Once;
+namespace RedisLock\Laravel\Support;
 
 use Closure;
 use Illuminate\Container\Container;

@@ -2,11 +2,10 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Queue;
+namespace RedisLock\Laravel;
 
 use Closure;
 use Illuminate\Queue\CallQueuedHandler;
-use RedisLock\Laravel\Fenced;
 use Throwable;
 
 /**
