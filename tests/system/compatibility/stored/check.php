@@ -20,6 +20,7 @@ const PARTS = [
 	'quorum_copy' => '1.2.0',
 	'fence_by_prefix' => '1.2.0',
 	'once' => '1.3.0',
+	'requeued' => '1.9.3',
 ];
 
 function check_stored(string $part, Version $writer, Version $reader): void

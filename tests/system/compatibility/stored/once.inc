@@ -80,15 +80,21 @@ function write(string $socket): array
 	Schema::create(DB::getPdo());
 	DB::unprepared('CREATE TABLE bookings (n int); INSERT INTO bookings VALUES (0)');
 	dispatch_sync(new Booking('fenced'));
-	dispatch_sync(new Booking('released', releases: true));
-	dispatch_sync(new Booking('gave up', releases: true, writes: false));
-	dispatch_sync(new Booking('resolved', releases: true, writes: false));
+	foreach (['released' => true, 'gave up' => false, 'resolved' => false] as $id => $writes) {
+		try {
+			dispatch_sync(new Booking($id, releases: true, writes: $writes));
+		} catch (UnfinishedException) {
+			// Since 2.0.0, the job stops after its commit.
+		}
+	}
 	withoutLock('without a lock');
 	dispatch((new QueuedBooking())->through([Fenced::writes('bookings')]));
 	$marks = DB::table('redislock_fences')->where('checks', '<', 0)->count();
 	same(class_exists(Once::class) ? 3 : 0, $marks, 'the ids of the released jobs are marked');
 	if (resolveMark('resolved')) {
-		return [$database, ['gave up']];
+		// Versions 1.5 to 1.9 give a weaker mark to a callback that has written.
+		$isWeaker = DB::table('redislock_fences')->where('checks', -4)->exists();
+		return [$database, $isWeaker ? ['gave up'] : ['released', 'gave up']];
 	}
 	return [$database, $marks === 0 ? [] : ['released', 'gave up', 'resolved']];
 }
