@@ -53,7 +53,9 @@ final class FencedRouteRightsTest extends RouteTestCase
 	public function testAConstraintThatOnlyMattersAfterTheWait(?string $change, bool $hasConstraint, int $status): void
 	{
 		$this->prepare()->actingAs($user = NotedMember::find(1));
-		$relation = $hasConstraint ? ['notes' => static fn ($query) => $query->where('body', '<>', 'hidden')] : 'notes:id,counter_id';
+		$relation = $hasConstraint
+			? ['notes' => static fn ($query) => $query->where('body', '<>', 'hidden')]
+			: 'notes:id,counter_id';
 		$this->route(early: [self::hook(static fn () => $user->load($relation))]);
 		$this->meanwhile = $change;
 		$this->postJson('/1')->assertStatus($status);
@@ -69,7 +71,8 @@ final class FencedRouteRightsTest extends RouteTestCase
 
 	public function testAnOrdinaryFeatureTestKeepsWorking(): void
 	{
-		$this->prepare()->route(early: [self::hook(static fn () => null)], action: static fn () => Auth::user()->notes->count());
+		$count = static fn () => Auth::user()->notes->count();
+		$this->prepare()->route(early: [self::hook(static fn () => null)], action: $count);
 		$this->actingAs(NotedMember::find(1)->setRelation('notes', collect([new Note()])));
 		$this->postJson('/1')->assertContent('1');
 		Note::create(['body' => 'b', 'counter_id' => 1]);

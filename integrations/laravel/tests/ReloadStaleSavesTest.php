@@ -39,12 +39,14 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 			'quietly' => static fn ($old) => Model::withoutEvents(static fn () => self::add($old)),
 			'in a transaction' => static fn ($old) => DB::transaction(static fn () => self::add($old)),
 			'after a read of its row' => static fn ($old) => [Counter::find(1), self::add($old)],
-			'after a query for another row' => static fn ($old) => [Counter::whereKey(2)->increment('n'), self::add($old)],
+			'after a query for another row' => static fn ($old) =>
+				[Counter::whereKey(2)->increment('n'), self::add($old)],
 			'after a query for another column' => static fn ($old) => [
 				Counter::whereKey(1)->where('n', 10)->increment('other'),
 				self::add($old),
 			],
-			'after its own other column' => static fn ($old) => [$old->forceFill(['other' => 9])->save(), self::add($old)],
+			'after its own other column' => static fn ($old) =>
+				[$old->forceFill(['other' => 9])->save(), self::add($old)],
 			'after a second object' => static fn ($old) => [self::add(Counter::find(1)), self::add($old)],
 			'after a query with another condition' => static fn ($old) => [
 				Counter::where('other', 77)->increment('n'),
@@ -88,10 +90,11 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 	public function testManySavesOfOtherRowsExcuseNothing(): void
 	{
 		$this->useDatabase('sqlite');
-		Counter::insert(array_map(static fn (int $id): array => ['id' => $id, 'n' => 0, 'writes' => 0], range(3, 1100)));
+		Counter::insert(array_map(static fn ($id) => ['id' => $id, 'n' => 0, 'writes' => 0], range(3, 1100)));
 		$all = Counter::orderByDesc('id')->get();
 		$this->write('UPDATE counters SET n = 10 WHERE id = 1');
-		$run = static fn () => self::fenced(static fn () => DB::transaction(static fn () => $all->each(fn ($one) => self::add($one))));
+		$saveAll = static fn () => $all->each(static fn ($one) => self::add($one));
+		$run = static fn () => self::fenced(static fn () => DB::transaction($saveAll));
 		$this->assertThrows($run, LogicException::class, 'was read before the lock');
 	}
 
@@ -157,19 +160,23 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 			'another column' => [1, static fn ($old) => [$rival('other'), self::add($old)]],
 			'refresh()' => [11, static fn ($old) => [$rival('n'), self::add($old->refresh())]],
 			'increment()' => [11, static fn ($old) => [$rival('n'), $old->increment('n')]],
-			'an expression' => [11, static fn ($old) => [$rival('n'), $old->forceFill(['n' => DB::raw('n + 1')])->save()]],
+			'an expression' => [11, static fn ($old) =>
+				[$rival('n'), $old->forceFill(['n' => DB::raw('n + 1')])->save()]],
 			'its own query' => [1, static fn ($old) => [Counter::whereKey(1)->update(['n' => 5]), self::add($old)]],
 			'its own SQL' => [1, static fn ($old) => [DB::update('UPDATE counters SET n=5'), self::add($old)]],
-			'its own upsert' => [1, static fn ($old) => [Counter::upsert(['id' => 1, 'n' => 5, 'writes' => 0], 'id'), self::add($old)]],
+			'its own upsert' => [1, static fn ($old) =>
+				[Counter::upsert(['id' => 1, 'n' => 5, 'writes' => 0], 'id'), self::add($old)]],
 			'a second object' => [1, static fn ($old) => [self::add(Counter::find(1), 5), self::add($old)]],
 			'many writes first' => [1, static fn ($old) => [
-				DB::transaction(static fn () => array_map(static fn () => Counter::whereKey(2)->increment('n'), range(0, 1000))),
+				DB::transaction(static fn () =>
+					array_map(static fn () => Counter::whereKey(2)->increment('n'), range(0, 1000))),
 				self::add(Counter::find(1), 5),
 				self::add($old),
 			]],
 			'a rollback' => [2, static fn ($old) => [
 				$rival('other'),
-				rescue(static fn () => DB::transaction(static fn () => [self::add($old), throw new DomainException()]), 0, false),
+				rescue(static fn () =>
+					DB::transaction(static fn () => [self::add($old), throw new DomainException()]), 0, false),
 				self::add($old),
 			]],
 		];
@@ -221,7 +228,8 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 		$this->useDatabase('sqlite');
 		$old = Counter::find(1);
 		DB::enableQueryLog();
-		self::fenced(static fn () => [self::add(Counter::find(2)), Note::create(['body' => 'a'])->update(['body' => 'b'])]);
+		self::fenced(static fn () =>
+			[self::add(Counter::find(2)), Note::create(['body' => 'a'])->update(['body' => 'b'])]);
 		$this->assertCount(4, DB::getQueryLog());
 		self::fenced(static fn () => [self::add($old), self::add($old)]);
 		$this->assertCount(4 + 3, DB::getQueryLog());
@@ -234,7 +242,8 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 	public function testOnlyTheApplicationsListenersRemain(): void
 	{
 		$this->useDatabase('sqlite');
-		$fail = static fn () => throw new DomainException((string) Event::listen('eloquent.retrieved: *', fn () => null));
+		$fail = static fn () =>
+			throw new DomainException((string) Event::listen('eloquent.retrieved: *', fn () => null));
 		$this->assertThrows(static fn () => self::fenced($fail), DomainException::class);
 		$this->assertCount(1, Event::getListeners('eloquent.retrieved: ' . Counter::class));
 		$this->assertCount(0, Event::getListeners('eloquent.created: ' . Counter::class));

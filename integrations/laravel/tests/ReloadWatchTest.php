@@ -54,7 +54,8 @@ final class ReloadWatchTest extends DatabaseTestCase
 	public function testAModelWhoseOwnQueueIdHasMoreColumnsThanItsKey(): void
 	{
 		$this->write("INSERT INTO notes VALUES (1, 'a', 1), (2, 'b', 1)");
-		$seen = $this->seenAfter(new Arguments(OwnIdNote::orderBy('id')->get()->all()), 'UPDATE notes SET id = id + 10');
+		$notes = new Arguments(OwnIdNote::orderBy('id')->get()->all());
+		$seen = $this->seenAfter($notes, 'UPDATE notes SET id = id + 10');
 		$this->assertSame([11, 12], array_column($seen->all(), 'id'));
 	}
 
@@ -149,9 +150,11 @@ final class ReloadWatchTest extends DatabaseTestCase
 	public function testAClonedJobAndMembersThatMiddlewareHasRegrouped(): void
 	{
 		$clone = fn ($job, $next) => [$this->write(self::INCREMENT), $next(clone $job)];
-		$this->assertSame(10, $this->runSynchronously(fn ($job) => $job->data->n, [$clone, new Fenced('a')], Counter::find(1)));
+		$seen = $this->runSynchronously(fn ($job) => $job->data, [$clone, new Fenced('a')], Counter::find(1));
+		$this->assertSame(10, $seen->n);
 
-		$group = fn ($job, $next) => [$job->data = $job->data->groupBy('id'), $this->write(self::INCREMENT), $next($job)];
+		$group = fn ($job, $next) =>
+			[$job->data = $job->data->groupBy('id'), $this->write(self::INCREMENT), $next($job)];
 		$look = fn ($job) => $job->data[1][0]->n;
 		$this->assertSame(20, $this->runSynchronously($look, [$group, new Fenced('a')], Counter::all()));
 	}
@@ -159,7 +162,8 @@ final class ReloadWatchTest extends DatabaseTestCase
 	public function testAMissingRowOnlyStopsAJobThatStillHasItsModel(): void
 	{
 		$replace = fn ($job, $next) => [$job->data = Counter::find(2), Counter::destroy(1), $next($job)];
-		$this->assertSame(2, $this->runSynchronously(fn ($job) => $job->data->id, [$replace, new Fenced('a')], Counter::find(1)));
+		$seen = $this->runSynchronously(fn ($job) => $job->data, [$replace, new Fenced('a')], Counter::find(1));
+		$this->assertSame(2, $seen->id);
 	}
 
 	public function testTheReloadNeitherUnserializesNorDecrypts(): void

@@ -141,7 +141,7 @@ final class OwnWrites
 		// Only rely on the key and on integers that have not changed, because other values have many forms.
 		$isSteady = static fn (mixed $value, int|string $column): bool => is_int($value)
 			&& $value === $model->getRawOriginal((string) $column)
-			&& array_filter($conditions[$column], is_numeric(...)) === $conditions[$column];
+			&& !in_array(false, array_map(is_numeric(...), $conditions[$column] ?? []), true);
 		$steady = array_filter(array_intersect_key($row, $conditions), $isSteady, ARRAY_FILTER_USE_BOTH);
 		foreach (array_intersect_key(RowKey::values($model), $conditions) + $steady as $column => $value) {
 			// Loosely, because a database finds the row 7 for "007".

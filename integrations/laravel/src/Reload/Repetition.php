@@ -36,7 +36,8 @@ final class Repetition
 			// An own method can depend on its object's properties.
 			$caller = $restorer === null || Restorer::restoresAsUsual($restorer) ? 0 : spl_object_id($restorer);
 			$origins = implode(' ', array_map(spl_object_id(...), $restoration->origins));
-			$group = $groups["$caller $origins " . serialize($restoration->identifier)] ??= new self($restoration, $graph);
+			$call = "$caller $origins " . serialize($restoration->identifier);
+			$group = $groups[$call] ??= new self($restoration, $graph);
 			$group->count++;
 			foreach ($restoration->owners as $reference) {
 				$owner = $reference->get();

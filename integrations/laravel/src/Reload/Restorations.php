@@ -34,17 +34,6 @@ final class Restorations
 	/** @var WeakMap<object, array<mixed>> by owner with methods of its own: its variables that were queued by their keys */
 	public WeakMap $identifiers;
 
-	/** How often the job has used a database, apart from the restorations before its work. */
-	public int $uses = 0;
-
-	public int $usesAtWork = 0;
-
-	/** Whether the watch has ended while the job was still running. */
-	public bool $hasGap = false;
-
-	/** @var WeakReference<object>|null the object that Laravel's handler had unserialized before the gap */
-	public ?WeakReference $command = null;
-
 	private function __construct()
 	{
 		$this->given = new WeakMap();
@@ -53,14 +42,21 @@ final class Restorations
 
 	public static function of(Job $queued): self
 	{
-		self::$jobs ??= new WeakMap();
-		return self::$jobs[$queued] ??= new self();
+		$jobs = self::$jobs ??= new WeakMap();
+		if (!isset($jobs[$queued])) {
+			self::forgetFinished($jobs);
+		}
+		return $jobs[$queued] ??= new self();
 	}
 
-	/** PHP 8.2 never frees an entry whose data leads back to its job. */
-	public static function forgetFinished(): void
+	/**
+	 * PHP 8.2 never frees an entry whose data leads back to its job.
+	 *
+	 * @param WeakMap<Job, self> $jobs
+	 */
+	private static function forgetFinished(WeakMap $jobs): void
 	{
-		foreach (self::$jobs ?? [] as $queued => $seen) {
+		foreach ($jobs as $queued => $seen) {
 			if ($seen->all !== [] && $queued->isDeletedOrReleased() && !CallStack::read()->has($queued, 'fire')) {
 				$seen->given = new WeakMap();
 				$seen->all = [];
@@ -78,9 +74,21 @@ final class Restorations
 		return array_intersect_key($graph->models, array_filter($graph->owners, static fn ($all) => isset($all[0])));
 	}
 
-	/** @param list<array{object, array<mixed>}> $owners each with the arguments of its call, innermost first */
-	public function add(Job $queued, ModelIdentifier $identifier, ?object $restorer, array $owners, Connection $db): void
-	{
+	/**
+	 * @param list<array{object, array<mixed>}> $owners each with the arguments of its call, innermost first
+	 * @return array{WeakReference<object>, array-key}|null the innermost owner and its last queued variable, if that
+	 *         owner's remaining restorations have been added too
+	 */
+	public function add(
+		Job $queued,
+		ModelIdentifier $identifier,
+		?object $restorer,
+		array $owners,
+		Connection $db,
+	): ?array {
+		if (isset($this->all[spl_object_id($identifier)])) {
+			return null;
+		}
 		$references = [];
 		$inner = [];
 		foreach ($owners as [$owner, $arguments]) {
@@ -94,12 +102,21 @@ final class Restorations
 				$this->given[$owner][] = $inner;
 			}
 		}
-		$this->all[spl_object_id($identifier)] = new Restoration(
-			$identifier,
-			$restorer === null ? null : WeakReference::create($restorer),
-			$references,
-			Origin::record($queued, $db),
-		);
+		$caller = $restorer === null ? null : WeakReference::create($restorer);
+		$origins = Origin::record($queued, $db);
+		$this->all[spl_object_id($identifier)] = new Restoration($identifier, $caller, $references, $origins);
+		if ($restorer === null || $restorer !== ($owners[0][0] ?? null) || !Restorer::restoresAsUsual($restorer)) {
+			return null;
+		}
+		// Laravel's own method restores each identifier among its arguments, so we need not watch it do that.
+		$last = null;
+		foreach ($owners[0][1][0] as $variable => $value) {
+			if ($value instanceof ModelIdentifier && $value->class !== null && Restorer::has($restorer, $variable)) {
+				$this->all[spl_object_id($value)] ??= new Restoration($value, $caller, $references, $origins);
+				$last = $variable;
+			}
+		}
+		return $last === null ? null : [$references[0], $last];
 	}
 
 	/**
@@ -113,7 +130,8 @@ final class Restorations
 			return $arguments;
 		}
 		if (is_array($arguments[0] ?? null)) {
-			$this->identifiers[$owner] = array_filter($arguments[0], static fn ($one) => $one instanceof ModelIdentifier);
+			$isQueued = static fn (mixed $value): bool => $value instanceof ModelIdentifier;
+			$this->identifiers[$owner] = array_filter($arguments[0], $isQueued);
 		}
 		// An own method can move its data into properties, and replace the identifiers in it with models.
 		return $this->modelsIn([$arguments, (array) $owner]);

@@ -9,6 +9,7 @@ use Illuminate\Contracts\Database\ModelIdentifier;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Queue\SerializesAndRestoresModelIdentifiers;
+use ReflectionClass;
 use ReflectionMethod;
 
 /**
@@ -20,25 +21,46 @@ final class Restorer
 {
 	use SerializesAndRestoresModelIdentifiers;
 
-	/** @var array<string, bool> by class and methods */
+	private const QUEUEING = ['__serialize', 'getSerializedPropertyValue'];
+
+	private const RESTORING = [
+		'__unserialize', 'getRestoredPropertyValue', 'restoreModel', 'restoreCollection', 'getQueryForModelRestoration',
+	];
+
+	/** @var array<string, array<string, bool>> the results of overrides(), by class and first method */
 	private static array $overrides = [];
+
+	/** @var array<string, array<string, bool>> by class: its properties, as serialize() spells them */
+	private static array $variables = [];
 
 	public static function is(object $object): bool
 	{
 		return method_exists($object, 'restoreModel') && method_exists($object, 'restoreCollection');
 	}
 
+	/** Whether Laravel restores this entry of the object's data. The class may have changed since the dispatch. */
+	public static function has(object $object, int|string $variable): bool
+	{
+		if (!isset(self::$variables[$class = $object::class])) {
+			self::$variables[$class] = [];
+			foreach ((new ReflectionClass($object))->getProperties() as $property) {
+				$scope = $property->isPrivate() ? "\0$class\0" : ($property->isProtected() ? "\0*\0" : '');
+				self::$variables[$class][$scope . $property->name] = !$property->isStatic();
+			}
+		}
+		return self::$variables[$class][$variable] ?? false;
+	}
+
 	/** Whether Laravel alone serializes the object, and so never keeps a snapshot directly in one of its variables. */
 	public static function queuesAsUsual(object $object): bool
 	{
-		return !self::overrides($object, '__serialize', 'getSerializedPropertyValue');
+		return !(self::$overrides[$object::class][self::QUEUEING[0]] ?? self::overrides($object, self::QUEUEING));
 	}
 
 	/** Whether Laravel alone restores the object's models, and so with a query. */
 	public static function restoresAsUsual(object $object): bool
 	{
-		$methods = ['getRestoredPropertyValue', 'restoreModel', 'restoreCollection', 'getQueryForModelRestoration'];
-		return !self::overrides($object, '__unserialize', ...$methods);
+		return !(self::$overrides[$object::class][self::RESTORING[0]] ?? self::overrides($object, self::RESTORING));
 	}
 
 	/** @return Collection<int, Model> */
@@ -47,7 +69,7 @@ final class Restorer
 		$isList = is_array($identifier->id);
 		// Pass a copy, because an own method can change its argument.
 		$found = self::call($restorer, $isList ? 'restoreCollection' : 'restoreModel', clone $identifier);
-		$found = is_iterable($found) && !$found instanceof Model ? [...$found] : [$found];
+		$found = is_iterable($found) ? [...$found] : [$found];
 		return new Collection(array_values(array_filter($found, static fn ($one): bool => $one instanceof Model)));
 	}
 
@@ -68,7 +90,8 @@ final class Restorer
 		return (new ReflectionMethod($restorer, $method))->invoke($restorer, $argument);
 	}
 
-	private static function overrides(object $object, string ...$methods): bool
+	/** @param non-empty-list<string> $methods */
+	private static function overrides(object $object, array $methods): bool
 	{
 		if ($object instanceof Closure) {
 			return false;
@@ -77,6 +100,6 @@ final class Restorer
 			? dirname((string) (new ReflectionMethod($one, $method))->getFileName())
 			: null;
 		$isOwn = static fn (string $method): bool => $folder($object, $method) !== $folder(new self(), 'restoreModel');
-		return self::$overrides[$object::class . " $methods[0]"] ??= array_filter($methods, $isOwn) !== [];
+		return self::$overrides[$object::class][$methods[0]] = array_filter($methods, $isOwn) !== [];
 	}
 }

@@ -51,7 +51,7 @@ final class StaleSaves
 		$this->current = new WeakMap();
 		$this->writes = new OwnWrites();
 		QueryHooks::$active[self::class] = $this->beforeStatement(...);
-		$events?->listen(self::EVENTS, static fn (string $event, array $models) => self::markCurrent($models[0] ?? null));
+		$events?->listen(self::EVENTS, static fn (string $event, array $all) => self::markCurrent($all[0] ?? null));
 	}
 
 	/** Runs the code of one fenced lock. */

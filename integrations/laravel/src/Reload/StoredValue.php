@@ -51,8 +51,9 @@ final class StoredValue
 		}
 		// Merely reading a cast can encode its JSON anew, or encrypt it again.
 		$json = is_string($stored) && is_string($known) ? json_decode($stored, true) : null;
+		$castsAlike = static fn (): bool => self::castsAlike($model, $column, $stored, $known);
 		return (is_array($json) && self::sorted($json) === self::sorted(json_decode($known, true)))
-			|| ($model->hasCast($column) && rescue(fn () => self::castsAlike($model, $column, $stored, $known), false, false))
+			|| ($model->hasCast($column) && rescue($castsAlike, false, report: false))
 			|| ($wasSaved && self::mayBeConverted(self::text($stored), self::text($known)));
 	}
 
@@ -62,7 +63,7 @@ final class StoredValue
 	}
 
 	/**
-	 * Asks the database whether the column holds its own form of the model's original value, such as 09:00:00 for "9:00".
+	 * Asks the database whether the column holds its own form of the model's value, such as 09:00:00 for "9:00".
 	 *
 	 * @param Builder $row selects the model's row
 	 */
@@ -80,7 +81,6 @@ final class StoredValue
 			$name = $query->getGrammar()->wrap($column);
 			$table = $query->getGrammar()->wrapTable(Str::afterLast($model->getTable(), '.'));
 			$values = json_encode([$column => (string) $known]);
-			// @phpstan-ignore argument.type (both names are quoted)
 			$query->whereRaw("(json_populate_record($table.*, ?)).$name::text = $name::text", [$values]);
 		} else {
 			$query->where($column, (string) $known);
@@ -118,7 +118,8 @@ final class StoredValue
 		if (is_numeric($stored) && is_numeric($known)) {
 			// A column rounds to its scale.
 			$scale = max(strlen((string) strrchr($stored, '.')) - 1, 0);
-			return $stored == $known || (str_contains($known, '.') && abs($stored - $known) <= 0.5000001 * 10 ** -$scale);
+			$isRounded = str_contains($known, '.') && abs($stored - $known) <= 0.5000001 * 10 ** -$scale;
+			return $stored == $known || $isRounded;
 		}
 		if (preg_match(self::DATE, $stored) === 1 && preg_match(self::DATE, $known) === 1) {
 			return self::isSameTime($stored, $known);

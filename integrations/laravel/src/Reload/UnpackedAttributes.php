@@ -64,8 +64,8 @@ final class UnpackedAttributes
 		$row = $this->rows->read($this->model, $read, isRestored: true)[0] ?? [];
 		$kept = $this->fresh->getRawOriginal();
 		foreach ($row as $column => $value) {
-			$isEmptied = !isset($kept[$column])
-				&& ($value === null ? $this->empties($row, $column) : is_string($value) && json_decode($value) !== null);
+			$isJson = is_string($value) && json_decode($value) !== null;
+			$isEmptied = !isset($kept[$column]) && ($value === null ? $this->empties($row, $column) : $isJson);
 			if ($isEmptied || !array_key_exists($column, $kept)) {
 				return true;
 			}
@@ -76,9 +76,9 @@ final class UnpackedAttributes
 	/**
 	 * A column that is NULL does not show what the model would do with its JSON, so this tries an empty object.
 	 *
-	 * @param array<mixed> $row
+	 * @param array<string, mixed> $row
 	 */
-	private function empties(array $row, int|string $column): bool
+	private function empties(array $row, string $column): bool
 	{
 		$build = fn (): array => $this->fresh->newFromBuilder([$column => '{}'] + $row)->getRawOriginal();
 		return !isset(rescue($build, [$column => true], report: false)[$column]);
@@ -107,10 +107,10 @@ final class UnpackedAttributes
 			return null;
 		}
 		return $this->rows->read($this->model, function () use ($texts, $key): ?array {
-			$query = $this->fresh->newModelQuery()->where($key)->select('*');
+			$query = $this->fresh->newModelQuery()->where($key);
+			$query->select('*');
 			foreach ($texts as $column => $text) {
 				// Of two columns with one name, PDO keeps the last.
-				// @phpstan-ignore argument.type (the name is that of a column, and is quoted)
 				$query->selectRaw('? as ' . $query->getQuery()->getGrammar()->wrap((string) $column), [$text]);
 			}
 			return $query->first()?->getAttributes();

@@ -7,6 +7,7 @@ namespace RedisLock\Laravel\Reload;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Eloquent\ModelNotFoundException;
 use RedisLock\Laravel\Support\DatabaseConnections;
+use ReflectionMethod;
 use RuntimeException;
 
 /**
@@ -35,8 +36,7 @@ final class UnseenModels
 		if ($this->hasGap && !isset($this->seen->given[$holder])) {
 			return $variable !== null || !Restorer::queuesAsUsual($holder);
 		}
-		if ($variable !== null && !in_array($model->getConnection(), DatabaseConnections::open(), true)) {
-			// We do not see the queries of a connection that the model has made itself.
+		if ($variable !== null && !isset($this->seen->given[$holder]) && self::choosesConnection($model)) {
 			return true;
 		}
 		// An own method can take the model from a cache, and then uses no connection.
@@ -73,12 +73,21 @@ final class UnseenModels
 				$fresh = $current[(string) RowKey::of($model)] ?? null;
 				if ($fresh === null || $merge->model($model, $fresh)) {
 					throw new RuntimeException(sprintf(
-						'A %s of this job differs from the database, and Fenced cannot tell whether the queue has restored '
-							. 'it or the job wants its old values. Pass its ID to the job, and load it in handle()',
+						'The job\'s %s differs from the database, and Fenced cannot tell whether the queue has '
+							. 'restored it or the job wants its old values. Pass its ID to the job, and load it in '
+							. 'handle()',
 						$model::class,
 					));
 				}
 			}
 		}
+	}
+
+	/** We can miss the queries of a model that does not ask the watched resolver. */
+	private static function choosesConnection(Model $model): bool
+	{
+		$isOwn = static fn (string $method): bool => (new ReflectionMethod($model, $method))->class !== Model::class;
+		return $isOwn('getConnection') || $isOwn('resolveConnection')
+			|| !in_array($model->getConnection(), DatabaseConnections::open(), true);
 	}
 }

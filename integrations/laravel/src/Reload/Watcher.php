@@ -12,6 +12,8 @@ use Illuminate\Database\Eloquent\Model;
 use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Jobs\Job as BaseJob;
 use RedisLock\Laravel\Support\QueryHooks;
+use Serializable;
+use WeakMap;
 use WeakReference;
 
 /**
@@ -25,27 +27,67 @@ use WeakReference;
  */
 final class Watcher
 {
-	/** Each look costs a backtrace, and we cannot tell when a handler of the application's own begins its work. */
-	private const MAX_USES = 200;
+	/** Enough stack frames to get from a connection to a restoration, and usually to its job too. */
+	private const DEPTH = 18;
 
-	/** A job can be an envelope, which looks something up and then unserializes another job. */
-	private const MAX_USES_AT_WORK = 3;
+	private const RESTORING = ['restoreModel', 'restoreCollection', 'getRestoredPropertyValue', '__unserialize'];
 
-	public static bool $isOn = false;
+	/**
+	 * After how many uses of a database it checks whether the job is at work by now, which takes the whole stack. The
+	 * first use is free, because an envelope may look something up before it unserializes another job.
+	 */
+	private const FIRST_CHECK = 2;
+	private const NEXT_CHECK = 10;
+
+	/** Limits the watch where we cannot tell when the restorations are over. */
+	private const MAX_CHECKS = 20;
+
+	private static bool $isOn = false;
+
+	/** Serves one job after the other, until Eloquent has another resolver. */
+	private static ?WatchedResolver $wrapper = null;
 
 	private static bool $isPaused = false;
+
+	/** Whether the next query belongs to a connection that the resolver has just reported. */
+	private static bool $expectsQuery = false;
+
+	private static int $usesLeft = 0;
+
+	private static int $checksLeft = 0;
+
+	private static bool $beganWithRestoration = false;
+
+	/** @var array{WeakReference<object>, array-key}|null an owner that is fully recorded, and its last queued variable */
+	private static ?array $recorded = null;
+
+	/** @var WeakMap<Job, true>|null the jobs that were still running when a watch ended. An entry goes with its job */
+	private static ?WeakMap $unwatched = null;
 
 	/** Call it before Laravel restores a job. */
 	public static function start(): void
 	{
 		self::$isOn = true;
+		self::$expectsQuery = false;
+		self::$recorded = null;
+		self::$usesLeft = self::FIRST_CHECK;
+		self::$checksLeft = self::MAX_CHECKS;
+		Constraints::forget();
 		// A model that overrides getConnection() does not ask Eloquent's resolver.
-		QueryHooks::$active[self::class] = self::notice(...);
-		Restorations::forgetFinished();
+		QueryHooks::$active[self::class] ??= self::noticeQuery(...);
 		$resolver = Model::getConnectionResolver();
 		if ($resolver !== null && !$resolver instanceof WatchedResolver && !$resolver instanceof CurrentRows) {
-			Model::setConnectionResolver(new WatchedResolver($resolver, self::notice(...)));
+			if (self::$wrapper?->inner !== $resolver) {
+				self::$wrapper = new WatchedResolver($resolver, self::noticeConnection(...));
+			}
+			Model::setConnectionResolver(self::$wrapper);
 		}
+	}
+
+	/** Whether something may have been unserialized for this job while nobody was watching. */
+	public static function hasGap(Job $queued): bool
+	{
+		return !self::$isOn || isset(self::$unwatched[$queued]);
 	}
 
 	/** Keeps the reload's own restorations out of the records. */
@@ -60,36 +102,143 @@ final class Watcher
 		}
 	}
 
-	/** Records the restoration that is using the connection, and ends the watch once every running job is at work. */
-	private static function notice(Connection $db): void
+	private static function noticeConnection(Connection $db): void
 	{
-		if (self::$isPaused || !self::$isOn) {
+		self::$expectsQuery = true;
+		self::look($db);
+	}
+
+	private static function noticeQuery(Connection $db): void
+	{
+		if (!self::$expectsQuery) {
+			self::look($db);
+		}
+		self::$expectsQuery = false;
+	}
+
+	/** Every job passes here, with or without a lock, so it reads as little of the stack as it can. */
+	private static function look(Connection $db): void
+	{
+		if (self::$isPaused || !self::$isOn || self::isInRecordedOwner()) {
 			return;
 		}
-		$frames = debug_backtrace();
-		$methods = array_column($frames, 'function');
-		$jobs = [];
-		$from = 0;
-		$isNeeded = false;
-		foreach (array_keys($methods, 'fire', true) as $to) {
-			$queued = $frames[$to]['object'] ?? null;
-			if (!$queued instanceof Job) {
+		if (--self::$usesLeft <= 0 && self::stopIfAtWork()) {
+			return;
+		}
+		// Arguments make a backtrace three times as expensive. A job's first use is often like that of the last job.
+		$isFirst = self::$usesLeft === self::FIRST_CHECK - 1;
+		if (!$isFirst || !self::$beganWithRestoration) {
+			$methods = array_column(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, self::DEPTH), 'function');
+			if (!self::isRestoring($methods)) {
+				if (in_array('eagerLoadRelation', $methods, true)) {
+					Constraints::record(debug_backtrace(0, self::DEPTH));
+				}
+				return;
+			}
+		}
+		$isRecorded = self::record(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, self::DEPTH), $db)
+			?? self::record(debug_backtrace(), $db);
+		if ($isFirst) {
+			self::$beganWithRestoration = (bool) $isRecorded;
+		}
+	}
+
+	/** @param list<string> $methods */
+	private static function isRestoring(array $methods): bool
+	{
+		foreach (self::RESTORING as $method) {
+			if (in_array($method, $methods, true)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	private static function isInRecordedOwner(): bool
+	{
+		$owner = self::$recorded === null ? null : self::$recorded[0]->get();
+		// Laravel assigns the variables one after the other.
+		if ($owner !== null && !is_object(((array) $owner)[self::$recorded[1] ?? 0] ?? null)) {
+			return true;
+		}
+		self::$recorded = null;
+		return false;
+	}
+
+	/**
+	 * @param list<array<string, mixed>> $frames
+	 * @return bool|null whether a restoration is running, or null if it is and the frames do not reach its job
+	 */
+	private static function record(array $frames, Connection $db): ?bool
+	{
+		$identifier = null;
+		$restorer = null;
+		$owners = [];
+		foreach ($frames as $frame) {
+			if ($identifier === null && !($frame['args'][0] ?? null) instanceof ModelIdentifier) {
 				continue;
 			}
-			$seen = Restorations::of($queued);
-			$command = self::commandIn($frames, $methods, $from, $to, $isAtWork);
-			$isRestoring = $from === 0 && self::record($queued, $seen, $frames, $to, $db);
-			if (!$isRestoring || $isAtWork) {
-				$seen->uses++;
+			$object = $frame['object'] ?? null;
+			$method = $frame['function'];
+			if ($owners === [] && ($frame['args'][0] ?? null) instanceof ModelIdentifier) {
+				// Take the outermost call, because the job can override Laravel's method, and call its parent.
+				$identifier = $frame['args'][0];
+				$restorer = $object !== null && Restorer::is($object) ? $object : $restorer;
+			} elseif ($identifier !== null && $method === 'fire' && $object instanceof Job) {
+				self::$recorded = Restorations::of($object)->add($object, $identifier, $restorer, $owners, $db);
+				return true;
+			} elseif ($object !== null && self::isUnserializing($object, $method)) {
+				$owners[] = [$object, $frame['args'] ?? []];
 			}
-			$isOver = !$isRestoring && ($isAtWork ? ++$seen->usesAtWork >= self::MAX_USES_AT_WORK : self::isDone($queued));
-			$isNeeded = $isNeeded || (!$isOver && $seen->uses < self::MAX_USES);
-			$jobs[] = [$seen, $command];
-			$from = $to;
 		}
-		if (!$isNeeded) {
-			self::stop($jobs);
+		return $identifier === null ? false : null;
+	}
+
+	private static function isUnserializing(object $object, string $method): bool
+	{
+		return $method === '__unserialize' || $method === '__wakeup'
+			|| ($object instanceof Serializable && str_ends_with($method, 'serialize'));
+	}
+
+	/** A job can run inside the middleware of another one, so all running jobs must have passed their middleware. */
+	private static function stopIfAtWork(): bool
+	{
+		self::$usesLeft = self::NEXT_CHECK;
+		$frames = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS);
+		$methods = array_column($frames, 'function');
+		$jobs = [];
+		$unfinished = 0;
+		foreach (array_keys($methods, 'fire', true) as $at) {
+			if (($frames[$at]['object'] ?? null) instanceof Job) {
+				$jobs[] = $frames[$at]['object'];
+				$unfinished += (int) !self::isDone($frames[$at]['object']);
+			}
 		}
+		$atWork = 0;
+		foreach (array_keys($methods, 'dispatchNow', true) as $at) {
+			// Middleware can use the bus too.
+			$atWork += (int) (($frames[$at + 1]['object'] ?? null) instanceof CallQueuedHandler);
+		}
+		$isRestoring = self::isRestoring($methods);
+		$isInMiddleware = count(array_keys($methods, 'dispatchThroughMiddleware', true)) > $atWork;
+		// Neither a job that unserializes in a loop nor a handler of the application's own is watched for ever.
+		$isNeeded = $unfinished > $atWork
+			? $isRestoring || $isInMiddleware || --self::$checksLeft > 0
+			: $isRestoring && --self::$checksLeft > 0;
+		if ($isNeeded) {
+			return false;
+		}
+		self::$isOn = false;
+		self::$unwatched ??= new WeakMap();
+		foreach ($jobs as $queued) {
+			self::$unwatched[$queued] = true;
+		}
+		unset(QueryHooks::$active[self::class]);
+		$resolver = Model::getConnectionResolver();
+		if ($resolver instanceof WatchedResolver) {
+			Model::setConnectionResolver($resolver->inner);
+		}
+		return true;
 	}
 
 	/** Whether Laravel's handler has nothing left to restore. Another handler can delete the job before it begins. */
@@ -97,75 +246,5 @@ final class Watcher
 	{
 		return $queued instanceof BaseJob && $queued->getResolvedJob() instanceof CallQueuedHandler
 			&& $queued->isDeletedOrReleased();
-	}
-
-	/** @param list<array{Restorations, object|null}> $jobs those that are running, each with its command */
-	private static function stop(array $jobs): void
-	{
-		self::$isOn = false;
-		unset(QueryHooks::$active[self::class]);
-		foreach ($jobs as [$seen, $command]) {
-			if (!$seen->hasGap && $command !== null) {
-				$seen->command = WeakReference::create($command);
-			}
-			$seen->hasGap = true;
-		}
-		$resolver = Model::getConnectionResolver();
-		if ($resolver instanceof WatchedResolver) {
-			Model::setConnectionResolver($resolver->inner);
-		}
-	}
-
-	/**
-	 * @param list<array<string, mixed>> $frames
-	 * @param list<string> $methods that of each frame
-	 * @param bool|null $isAtWork set to whether the command has passed its middleware, which can use the bus too
-	 * @param-out bool $isAtWork
-	 * @return object|null what Laravel's handler is running between these frames
-	 */
-	private static function commandIn(array $frames, array $methods, int $from, int $to, ?bool &$isAtWork): ?object
-	{
-		$isAtWork = false;
-		foreach (array_keys($methods, 'dispatchNow', true) as $at) {
-			if ($at > $from && $at < $to && ($frames[$at + 1]['object'] ?? null) instanceof CallQueuedHandler) {
-				$isAtWork = true;
-			}
-		}
-		$command = null;
-		foreach (array_keys($methods, 'dispatchThroughMiddleware', true) as $at) {
-			if ($at > $from && $at < $to) {
-				$command = $frames[$at]['args'][1] ?? null;
-			}
-		}
-		return is_object($command) ? $command : null;
-	}
-
-	/**
-	 * @param list<array<string, mixed>> $frames
-	 * @param int $end the frame of the job's fire()
-	 * @return bool whether a restoration is running
-	 */
-	private static function record(Job $queued, Restorations $seen, array $frames, int $end, Connection $db): bool
-	{
-		$identifier = null;
-		$restorer = null;
-		$owners = [];
-		for ($at = 0; $at < $end; $at++) {
-			$frame = $frames[$at];
-			if ($owners === [] && ($frame['args'][0] ?? null) instanceof ModelIdentifier) {
-				// Take the outermost call, because the job can override Laravel's method, and call its parent.
-				$identifier = $frame['args'][0];
-				$restorer = isset($frame['object']) && Restorer::is($frame['object']) ? $frame['object'] : $restorer;
-			} elseif ($identifier !== null && isset($frame['object'])) {
-				$method = $frame['function'];
-				if ($method === '__unserialize' || $method === '__wakeup' || $method === 'unserialize') {
-					$owners[] = [$frame['object'], $frame['args'] ?? []];
-				}
-			}
-		}
-		if ($identifier !== null && !isset($seen->all[spl_object_id($identifier)])) {
-			$seen->add($queued, $identifier, $restorer, $owners, $db);
-		}
-		return $identifier !== null;
 	}
 }

@@ -23,7 +23,7 @@ final class AllLocks
 	private ?string $asked = null;
 
 	/**
-	 * @param non-empty-list<string> $names
+	 * @param list<string> $names at least one
 	 * @param Closure(string, float, Closure): mixed $lock waits for the lock with that name, and runs the closure
 	 */
 	public function __construct(private readonly array $names, private readonly Closure $lock)

@@ -4,13 +4,11 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Routing;
 
-use Closure;
-use Illuminate\Database\Eloquent\Builder;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Http\Request;
+use RedisLock\Laravel\Reload\Constraints;
 use RedisLock\Laravel\Support\QueryHooks;
-use ReflectionFunction;
 use WeakMap;
 use WeakReference;
 
@@ -36,7 +34,8 @@ final class BeforeLock
 	}
 
 	/**
-	 * Call it when a request begins. With actingAs(), a user has what the test has set or an earlier request has loaded.
+	 * Call it when a request begins. With actingAs(), a user has what the test has set, and what an earlier request
+	 * has loaded.
 	 *
 	 * @param array<mixed> $users
 	 */
@@ -100,21 +99,10 @@ final class BeforeLock
 
 	private function noticeQuery(): void
 	{
-		foreach (debug_backtrace(0, 24) as $frame) {
-			if ($frame['function'] === 'eagerLoadRelation' && self::hasOwnClosure($frame['args'][2] ?? null)) {
-				$this->constrained[(string) ($frame['args'][1] ?? '')] = true;
+		foreach (Constraints::loadsIn(debug_backtrace(0, 24)) as [, $name, $constraint]) {
+			if ($constraint !== null) {
+				$this->constrained[$name] = true;
 			}
 		}
-	}
-
-	/** Eloquent wraps the application's closures in its own, and has some for a plain load too. */
-	private static function hasOwnClosure(mixed $value): bool
-	{
-		if ($value instanceof Closure) {
-			$closure = new ReflectionFunction($value);
-			return $closure->getClosureScopeClass()?->name !== Builder::class
-				|| self::hasOwnClosure($closure->getClosureUsedVariables());
-		}
-		return is_array($value) && array_filter($value, self::hasOwnClosure(...)) !== [];
 	}
 }

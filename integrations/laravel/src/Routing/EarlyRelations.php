@@ -87,7 +87,8 @@ final class EarlyRelations
 	{
 		$loaded = self::related($owners, $name);
 		$hasConstraint = $this->before->hasConstraint($name);
-		if (!$hasConstraint && count($loaded) === count($owners) && Merge::relation($owners[0], $name) instanceof BelongsTo) {
+		$mayBeComplete = !$hasConstraint && count($loaded) === count($owners);
+		if ($mayBeComplete && Merge::relation($owners[0], $name) instanceof BelongsTo) {
 			// Each owner already has the only row that it can have.
 			return;
 		}
@@ -97,15 +98,17 @@ final class EarlyRelations
 		$keys = array_map(self::identity(...), $loaded);
 		$hasOthers = !in_array(null, $keys, true) && array_diff(array_map(self::identity(...), $all), $keys) !== [];
 		if ($hasOthers || count($all) > count($loaded)) {
-			$cause = new LogicException("The relation \"$name\" was loaded before the lock of $this->label, and lacks rows "
-				. 'that it would have under the lock. If it has a constraint, load it in middleware that runs after the '
-				. 'bindings, or let earlier code read it from the copy that $user->withoutRelations() returns');
+			$cause = new LogicException("The relation \"$name\" was loaded before the lock of $this->label, and "
+				. 'lacks rows that it would have under the lock. If it has a constraint, load it in middleware that '
+				. 'runs after the bindings, or let earlier code read it from the copy that $user->withoutRelations() '
+				. 'returns');
 			report($cause);
 			// A 409, because another request may just have added a row.
 			throw new ConflictHttpException('The resource has changed. Try again.', $cause);
 		}
 		if ($hasConstraint) {
-			$this->laterChecks[] = static fn (): bool => self::values(self::load($copies, $name)) !== self::values($all);
+			$values = self::values($all);
+			$this->laterChecks[] = static fn (): bool => self::values(self::load($copies, $name)) !== $values;
 		}
 	}
 

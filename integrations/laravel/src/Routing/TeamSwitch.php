@@ -10,14 +10,14 @@ use RedisLock\Laravel\Reload\RowKey;
 
 /**
  * Notices that a request's user has moved to another team or tenant since the middleware saw that user.
- * The application's middleware may have checked the rights in the old team, and the controller would work on the new one.
+ * That middleware may have checked the rights in the old team, and the controller would work on the new one.
  *
  * @internal
  */
 final class TeamSwitch
 {
 	/** A column that points to another row, unlike a balance or a counter, whose changes are the lock's purpose. */
-	private const REFERENCE = '/(?i:_(id|uuid|ulid|slug))$|[a-z]Id$|(?i:team|tenant|workspace|organi[sz]ation|company)$/';
+	private const REFERENCE = '/([a-z]Id|(?i:_(id|uuid|ulid|slug)|team|tenant|workspace|organi[sz]ation|company))$/';
 
 	/** @var array<array-key, string> the references that the middleware has seen, by column */
 	private readonly array $references;
