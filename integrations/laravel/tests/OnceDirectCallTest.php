@@ -6,7 +6,6 @@ namespace RedisLock\Laravel\Tests;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Queue\Jobs\SyncJob;
-use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\DB;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
@@ -34,7 +33,7 @@ final class OnceDirectCallTest extends DatabaseTestCase
 				return collect([$this->id])->every($this->book(...));
 			}
 
-			private function book(string $id): bool
+			private function book(string $id): ?bool
 			{
 				return Fenced::once($id, fn () => DB::table('counters')->where('id', 1)->increment('n'));
 			}
@@ -82,14 +81,13 @@ final class OnceDirectCallTest extends DatabaseTestCase
 		};
 		$calls = [
 			static fn () => $service->run(self::job()),
-			static fn () => Bus::dispatchNow(self::job()),
-			static fn () => Bus::dispatch($notQueued),
+			static fn () => app()->call([$notQueued, 'handle']),
 			// A job that a queue has delivered has already been through its middleware.
 			static fn () => self::job()->setJob(new SyncJob(app(), '{}', 'sync', 'sync'))->handle(),
 			fn () => $this->callerIn('routes')(self::job()),
 		];
 		foreach ($calls as $call) {
-			$this->assertThrows($call, CannotFenceException::class, 'Add the Fenced::writes() middleware');
+			$this->assertThrows($call, CannotFenceException::class, 'Add the Fenced middleware');
 		}
 		$this->assertSame(0, $this->database->committed());
 	}

@@ -20,6 +20,7 @@ use Illuminate\Support\Facades\Route;
 use Illuminate\Support\Facades\Schedule;
 use LogicException;
 use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Reload\StaleModelException;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\LostException;
 use RedisLock\Pdo\StaleFenceException;
@@ -46,17 +47,17 @@ final class RunInApplicationTest extends RunTestCase
 		$this->assertCounters(11, 0);
 	}
 
-	public function testWarnedARouteModelThatIsNotRefreshed(): void
+	public function testARouteModelThatIsNotRefreshedIsRefused(): void
 	{
 		$this->route(function (Counter $counter): int {
 			$this->addTenElsewhere();
 			return self::fenced(static fn (): int => self::add($counter));
 		});
-		$this->getJson('/1')->assertOk();
-		$this->assertCounters(1, 0);
+		$this->getJson('/1')->assertServerError();
+		$this->assertCounters(10, 0);
 	}
 
-	public function testWarnedTheSignedInUser(): void
+	public function testTheSignedInUserFromBeforeTheLockIsRefused(): void
 	{
 		$user = new class () extends Counter implements User {
 			use Authenticatable;
@@ -65,11 +66,12 @@ final class RunInApplicationTest extends RunTestCase
 		};
 		Auth::setUser($user->newQuery()->find(1));
 		$this->addTenElsewhere();
-		self::fenced(static fn (): int => self::add(auth()->user()));
-		$this->assertCounters(1, 0);
+		$saves = static fn () => self::fenced(static fn (): int => self::add(auth()->user()));
+		$this->assertThrows($saves, StaleModelException::class);
+		$this->assertCounters(10, 0);
 	}
 
-	public function testWarnedATransactionThatWasBegunWithSql(): void
+	public function testATransactionThatWasBegunWithSqlReadsCurrentRows(): void
 	{
 		// Newer versions of MariaDB would refuse the write themselves. MySQL has no such setting.
 		rescue(static fn () => DB::statement('SET innodb_snapshot_isolation = OFF'), report: false);
@@ -78,7 +80,7 @@ final class RunInApplicationTest extends RunTestCase
 		$this->addTenElsewhere();
 		self::fenced(self::add(...));
 		DB::unprepared('COMMIT');
-		$this->assertCounters(1, 0);
+		$this->assertCounters(11, 0);
 	}
 
 	public function testAFailedRequestLeavesNothingForTheNextOne(): void

@@ -1,0 +1,190 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Reload;
+
+use Closure;
+use Illuminate\Contracts\Database\Query\Expression;
+use Illuminate\Contracts\Events\Dispatcher;
+use Illuminate\Database\Connection;
+use Illuminate\Database\Eloquent\Model;
+use Illuminate\Database\Query\Builder;
+use Illuminate\Support\Testing\Fakes\EventFake;
+use RedisLock\Laravel\Support\CallStack;
+use RedisLock\Laravel\Support\QueryHooks;
+use RedisLock\Laravel\Writes\ConnectionName;
+use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Worker\Printable;
+use WeakMap;
+
+/**
+ * Refuses to save a model from before the lock over a value that somebody else has changed since. It looks at the
+ * UPDATE and not at the model's events, so it also covers quiet saves. A model that Eloquent has announced under the
+ * lock costs no query.
+ *
+ * @internal
+ */
+final class StaleSaves
+{
+	/** The extra asterisks make these patterns our own, so that forget() leaves the application's listeners alone. */
+	private const EVENTS = ['eloquent.retrieved: ***', 'eloquent.created: ***'];
+
+	/** Enough stack frames to get from a statement to the model that sends it, also through builders of its own. */
+	private const DEPTH = 24;
+
+	/** Exists while this process runs fenced code. */
+	private static ?self $active = null;
+
+	/** @var array<int, true> the running locks, by their numbers. Fibers can end them in any order */
+	private array $locks = [];
+
+	private int $lastLock = 0;
+
+	/** @var WeakMap<Model, int> the number of the last lock that had begun when each model was known to be current */
+	private WeakMap $current;
+
+	private readonly OwnWrites $writes;
+
+	private function __construct(private readonly ?Dispatcher $events)
+	{
+		$this->current = new WeakMap();
+		$this->writes = new OwnWrites();
+		QueryHooks::$active[self::class] = $this->beforeStatement(...);
+		$events?->listen(self::EVENTS, static fn (string $event, array $all) => self::markCurrent($all[0] ?? null));
+	}
+
+	/** Runs the code of one fenced lock. */
+	public static function refuseIn(Closure $work): mixed
+	{
+		$events = Model::getEventDispatcher();
+		$check = self::$active ??= new self($events instanceof EventFake ? $events->dispatcher : $events);
+		$check->locks[$lock = ++$check->lastLock] = true;
+		try {
+			return $work();
+		} finally {
+			unset($check->locks[$lock]);
+			if ($check->locks === []) {
+				self::$active = null;
+				unset(QueryHooks::$active[self::class]);
+				foreach (self::EVENTS as $event) {
+					$check->events?->forget($event);
+				}
+			}
+		}
+	}
+
+	public static function markCurrent(mixed $model): void
+	{
+		if (self::$active !== null && $model instanceof Model) {
+			self::$active->current[$model] = self::$active->lastLock;
+		}
+	}
+
+	/** @throws StaleModelException */
+	private function beforeStatement(Connection $db, string $sql): void
+	{
+		if (str_starts_with($sql, 'select ')) {
+			if (str_ends_with($sql, ' limit 1')) {
+				// refresh() reads into a second object, and only that one is announced.
+				self::markCurrent(CallStack::find(Model::class, 'refresh', self::DEPTH));
+			}
+			return;
+		}
+		if ($db->pretending() || !$this->writes->mayUpdate($sql)) {
+			return;
+		}
+		$query = null;
+		foreach (debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS, self::DEPTH) as $frame) {
+			$object = $frame['object'] ?? null;
+			$method = $frame['function'];
+			if ($object instanceof Builder && $method === 'update') {
+				$query ??= $object;
+			} elseif ($method === 'fireModelEvent' || $method === 'dispatch') {
+				// The statement is a listener's.
+				break;
+			} elseif ($object instanceof Model && ($method === 'performUpdate' || $method === 'incrementOrDecrement')) {
+				if ($query?->from === $object->getTable()) {
+					$this->check($object, $query, $db, $sql);
+					if ($this->writes->addModel($object)) {
+						return;
+					}
+				}
+				break;
+			}
+		}
+		$this->writes->addStatement($sql, $query);
+	}
+
+	private function check(Model $model, Builder $update, Connection $db, string $sql): void
+	{
+		// What an outer lock has read is from before an inner one.
+		$isCurrent = ($this->current[$model] ?? 0) >= array_key_last($this->locks);
+		if ($isCurrent || Scope::claimsOn(ConnectionName::of($db)) === []) {
+			return;
+		}
+		$written = array_intersect_key($model->getDirty(), $model->getRawOriginal());
+		unset($written[(string) $model->getUpdatedAtColumn()]);
+		// A touch(), an increment() and an expression do not depend on the model's values.
+		$assigned = array_filter(
+			$written,
+			static function (mixed $value, int|string $column) use ($update, $sql): bool {
+				$name = $update->getGrammar()->wrap((string) $column);
+				return !$value instanceof Expression && str_contains($sql, "$name = ?");
+			},
+			ARRAY_FILTER_USE_BOTH,
+		);
+		if ($written === []) {
+			return;
+		}
+		$row = self::rowOf($update, $db);
+		$outdated = self::outdatedColumns($model, $row);
+		$isRivals = fn (int|string $column): bool => !$this->writes->explain($model, (string) $column, $row);
+		$outdated = array_filter($outdated, $isRivals, ARRAY_FILTER_USE_KEY);
+		if ($outdated === []) {
+			self::markCurrent($model);
+		}
+		foreach (array_keys(array_intersect_key($outdated, $assigned)) as $column) {
+			if (StoredValue::wasSaved($model) && StoredValue::isConverted($model, (string) $column, $update, $db)) {
+				continue;
+			}
+			throw new StaleModelException(sprintf(
+				'This %s was read before the lock, and its column "%s" has changed since, so saving it would overwrite '
+					. 'that change. Load the model under the lock, or call refresh() there before you use it',
+				$model::class,
+				Printable::text((string) $column),
+			));
+		}
+	}
+
+	/** @return array<mixed> the row that the update will change, or nothing if there is none */
+	private static function rowOf(Builder $update, Connection $db): array
+	{
+		if ($db->getDriverName() === 'sqlite' && $db->transactionLevel() > 0) {
+			// SQLite has no row locks, and only waits for another writer if the transaction has not read yet.
+			$db->table($update->from)->whereRaw('0')->delete();
+		}
+		// A locking read waits as the update would, and starts no snapshot. Plain SQL passes a builder's cache.
+		$query = $update->clone()->lockForUpdate();
+		return (array) $db->selectOne($query->toSql(), $query->getBindings(), false);
+	}
+
+	/**
+	 * @param array<mixed> $row
+	 * @return array<mixed> the columns whose original value the row no longer has, as keys
+	 */
+	private static function outdatedColumns(Model $model, array $row): array
+	{
+		$original = $model->getRawOriginal();
+		$wasSaved = StoredValue::wasSaved($model);
+		$differs = static fn (mixed $value, int|string $column): bool => array_key_exists($column, $original)
+			&& !StoredValue::mayBeSame($model, (string) $column, $value, $original[$column], $wasSaved);
+		$outdated = array_filter($row, $differs, ARRAY_FILTER_USE_BOTH);
+		if ($outdated === []) {
+			return [];
+		}
+		// A model can convert its columns as it is read.
+		$converted = $model->newModelQuery()->hydrate([$row])->first()?->getRawOriginal() ?? $row;
+		return array_intersect_key($outdated, array_filter($converted, $differs, ARRAY_FILTER_USE_BOTH));
+	}
+}

@@ -1,0 +1,250 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Reload;
+
+use Closure;
+use Illuminate\Contracts\Database\ModelIdentifier;
+use Illuminate\Contracts\Queue\Job;
+use Illuminate\Database\Connection;
+use Illuminate\Database\Eloquent\Model;
+use Illuminate\Queue\CallQueuedHandler;
+use Illuminate\Queue\Jobs\Job as BaseJob;
+use RedisLock\Laravel\Support\QueryHooks;
+use Serializable;
+use WeakMap;
+use WeakReference;
+
+/**
+ * Watches Laravel restore a job's models, so that the reload needs nothing from the payload. Whenever a restoration
+ * asks for its connection or sends a query, the call and its identifier are on the stack.
+ *
+ * From the start of a job until its work, it wraps Eloquent's connection resolver. Model events would not do,
+ * because a cache, a listener or withoutEvents() hides them, and because they cost time for each row.
+ *
+ * @internal
+ */
+final class Watcher
+{
+	/** Enough stack frames to get from a connection to a restoration, and usually to its job too. */
+	private const DEPTH = 18;
+
+	private const RESTORING = ['restoreModel', 'restoreCollection', 'getRestoredPropertyValue', '__unserialize'];
+
+	/**
+	 * After how many uses of a database it checks whether the job is at work by now, which takes the whole stack. The
+	 * first use is free, because an envelope may look something up before it unserializes another job.
+	 */
+	private const FIRST_CHECK = 2;
+	private const NEXT_CHECK = 10;
+
+	/** Limits the watch where we cannot tell when the restorations are over. */
+	private const MAX_CHECKS = 20;
+
+	private static bool $isOn = false;
+
+	/** Serves one job after the other, until Eloquent has another resolver. */
+	private static ?WatchedResolver $wrapper = null;
+
+	private static bool $isPaused = false;
+
+	/** Whether the next query belongs to a connection that the resolver has just reported. */
+	private static bool $expectsQuery = false;
+
+	private static int $usesLeft = 0;
+
+	private static int $checksLeft = 0;
+
+	private static bool $beganWithRestoration = false;
+
+	/** @var array{WeakReference<object>, array-key}|null an owner that is fully recorded, and its last queued variable */
+	private static ?array $recorded = null;
+
+	/** @var WeakMap<Job, true>|null the jobs that were still running when a watch ended. An entry goes with its job */
+	private static ?WeakMap $unwatched = null;
+
+	/** Call it before Laravel restores a job. */
+	public static function start(): void
+	{
+		self::$isOn = true;
+		self::$expectsQuery = false;
+		self::$recorded = null;
+		self::$usesLeft = self::FIRST_CHECK;
+		self::$checksLeft = self::MAX_CHECKS;
+		Constraints::forget();
+		// A model that overrides getConnection() does not ask Eloquent's resolver.
+		QueryHooks::$active[self::class] ??= self::noticeQuery(...);
+		$resolver = Model::getConnectionResolver();
+		if ($resolver !== null && !$resolver instanceof WatchedResolver && !$resolver instanceof CurrentRows) {
+			if (self::$wrapper?->inner !== $resolver) {
+				self::$wrapper = new WatchedResolver($resolver, self::noticeConnection(...));
+			}
+			Model::setConnectionResolver(self::$wrapper);
+		}
+	}
+
+	/** Whether something may have been unserialized for this job while nobody was watching. */
+	public static function hasGap(Job $queued): bool
+	{
+		return !self::$isOn || isset(self::$unwatched[$queued]);
+	}
+
+	/** Keeps the reload's own restorations out of the records. */
+	public static function ignoring(Closure $reload): void
+	{
+		$wasPaused = self::$isPaused;
+		self::$isPaused = true;
+		try {
+			$reload();
+		} finally {
+			self::$isPaused = $wasPaused;
+		}
+	}
+
+	private static function noticeConnection(Connection $db): void
+	{
+		self::$expectsQuery = true;
+		self::look($db);
+	}
+
+	private static function noticeQuery(Connection $db): void
+	{
+		if (!self::$expectsQuery) {
+			self::look($db);
+		}
+		self::$expectsQuery = false;
+	}
+
+	/** Every job passes here, with or without a lock, so it reads as little of the stack as it can. */
+	private static function look(Connection $db): void
+	{
+		if (self::$isPaused || !self::$isOn || self::isInRecordedOwner()) {
+			return;
+		}
+		if (--self::$usesLeft <= 0 && self::stopIfAtWork()) {
+			return;
+		}
+		// Arguments make a backtrace three times as expensive. A job's first use is often like that of the last job.
+		$isFirst = self::$usesLeft === self::FIRST_CHECK - 1;
+		if (!$isFirst || !self::$beganWithRestoration) {
+			$methods = array_column(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, self::DEPTH), 'function');
+			if (!self::isRestoring($methods)) {
+				if (in_array('eagerLoadRelation', $methods, true)) {
+					Constraints::record(debug_backtrace(0, self::DEPTH));
+				}
+				return;
+			}
+		}
+		$isRecorded = self::record(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, self::DEPTH), $db)
+			?? self::record(debug_backtrace(), $db);
+		if ($isFirst) {
+			self::$beganWithRestoration = (bool) $isRecorded;
+		}
+	}
+
+	/** @param list<string> $methods */
+	private static function isRestoring(array $methods): bool
+	{
+		foreach (self::RESTORING as $method) {
+			if (in_array($method, $methods, true)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	private static function isInRecordedOwner(): bool
+	{
+		$owner = self::$recorded === null ? null : self::$recorded[0]->get();
+		// Laravel assigns the variables one after the other.
+		if ($owner !== null && !is_object(((array) $owner)[self::$recorded[1] ?? 0] ?? null)) {
+			return true;
+		}
+		self::$recorded = null;
+		return false;
+	}
+
+	/**
+	 * @param list<array<string, mixed>> $frames
+	 * @return bool|null whether a restoration is running, or null if it is and the frames do not reach its job
+	 */
+	private static function record(array $frames, Connection $db): ?bool
+	{
+		$identifier = null;
+		$restorer = null;
+		$owners = [];
+		foreach ($frames as $frame) {
+			if ($identifier === null && !($frame['args'][0] ?? null) instanceof ModelIdentifier) {
+				continue;
+			}
+			$object = $frame['object'] ?? null;
+			$method = $frame['function'];
+			if ($owners === [] && ($frame['args'][0] ?? null) instanceof ModelIdentifier) {
+				// Take the outermost call, because the job can override Laravel's method, and call its parent.
+				$identifier = $frame['args'][0];
+				$restorer = $object !== null && Restorer::is($object) ? $object : $restorer;
+			} elseif ($identifier !== null && $method === 'fire' && $object instanceof Job) {
+				self::$recorded = Restorations::of($object)->add($object, $identifier, $restorer, $owners, $db);
+				return true;
+			} elseif ($object !== null && self::isUnserializing($object, $method)) {
+				$owners[] = [$object, $frame['args'] ?? []];
+			}
+		}
+		return $identifier === null ? false : null;
+	}
+
+	private static function isUnserializing(object $object, string $method): bool
+	{
+		return $method === '__unserialize' || $method === '__wakeup'
+			|| ($object instanceof Serializable && str_ends_with($method, 'serialize'));
+	}
+
+	/** A job can run inside the middleware of another one, so all running jobs must have passed their middleware. */
+	private static function stopIfAtWork(): bool
+	{
+		self::$usesLeft = self::NEXT_CHECK;
+		$frames = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS);
+		$methods = array_column($frames, 'function');
+		$jobs = [];
+		$unfinished = 0;
+		foreach (array_keys($methods, 'fire', true) as $at) {
+			if (($frames[$at]['object'] ?? null) instanceof Job) {
+				$jobs[] = $frames[$at]['object'];
+				$unfinished += (int) !self::isDone($frames[$at]['object']);
+			}
+		}
+		$atWork = 0;
+		foreach (array_keys($methods, 'dispatchNow', true) as $at) {
+			// Middleware can use the bus too.
+			$atWork += (int) (($frames[$at + 1]['object'] ?? null) instanceof CallQueuedHandler);
+		}
+		$isRestoring = self::isRestoring($methods);
+		$isInMiddleware = count(array_keys($methods, 'dispatchThroughMiddleware', true)) > $atWork;
+		// Neither a job that unserializes in a loop nor a handler of the application's own is watched for ever.
+		$isNeeded = $unfinished > $atWork
+			? $isRestoring || $isInMiddleware || --self::$checksLeft > 0
+			: $isRestoring && --self::$checksLeft > 0;
+		if ($isNeeded) {
+			return false;
+		}
+		self::$isOn = false;
+		self::$unwatched ??= new WeakMap();
+		foreach ($jobs as $queued) {
+			self::$unwatched[$queued] = true;
+		}
+		unset(QueryHooks::$active[self::class]);
+		$resolver = Model::getConnectionResolver();
+		if ($resolver instanceof WatchedResolver) {
+			Model::setConnectionResolver($resolver->inner);
+		}
+		return true;
+	}
+
+	/** Whether Laravel's handler has nothing left to restore. Another handler can delete the job before it begins. */
+	private static function isDone(Job $queued): bool
+	{
+		return $queued instanceof BaseJob && $queued->getResolvedJob() instanceof CallQueuedHandler
+			&& $queued->isDeletedOrReleased();
+	}
+}

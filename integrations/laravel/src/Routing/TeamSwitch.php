@@ -1,0 +1,48 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Routing;
+
+use Illuminate\Database\Eloquent\Model;
+use RedisLock\Laravel\Reload\Merge;
+use RedisLock\Laravel\Reload\RowKey;
+
+/**
+ * Notices that a request's user has moved to another team or tenant since the middleware saw that user.
+ * That middleware may have checked the rights in the old team, and the controller would work on the new one.
+ *
+ * @internal
+ */
+final class TeamSwitch
+{
+	/** A column that points to another row, unlike a balance or a counter, whose changes are the lock's purpose. */
+	private const REFERENCE = '/([a-z]Id|(?i:_(id|uuid|ulid|slug)|team|tenant|workspace|organi[sz]ation|company))$/';
+
+	/** @var array<array-key, string> the references that the middleware has seen, by column */
+	private readonly array $references;
+
+	/** @param array<mixed> $row the user's, as the middleware has seen it */
+	public function __construct(private readonly Model $user, array $row)
+	{
+		$foreignKeys = [];
+		foreach (array_keys($user->getRelations()) as $name) {
+			$foreignKeys += Merge::foreignKeys(Merge::relation($user, (string) $name));
+		}
+		$isReference = static fn (int|string $column): bool => isset($foreignKeys[$column])
+			|| preg_match(self::REFERENCE, (string) $column) === 1;
+		$this->references = array_map(self::text(...), array_filter($row, $isReference, ARRAY_FILTER_USE_KEY));
+	}
+
+	/** Call this after the user's reload. */
+	public function hasHappened(): bool
+	{
+		$current = array_map(self::text(...), array_intersect_key($this->user->getRawOriginal(), $this->references));
+		return array_diff_assoc($current, $this->references) !== [];
+	}
+
+	private static function text(mixed $value): string
+	{
+		return RowKey::text(is_bool($value) ? (int) $value : $value);
+	}
+}

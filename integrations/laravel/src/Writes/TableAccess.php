@@ -1,0 +1,94 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Writes;
+
+use Illuminate\Database\Connection;
+use Illuminate\Database\DatabaseManager;
+use Illuminate\Support\Facades\DB;
+use InvalidArgumentException;
+use PDO;
+use PDOException;
+use RedisLock\Laravel\Support\DatabaseConnections;
+use RedisLock\Pdo\CannotFenceException;
+use ReflectionMethod;
+
+/**
+ * Finds out whether a connection can write to its fence table, before that matters. A job's first query may only follow
+ * a payment, which each retry would repeat.
+ *
+ * @internal
+ */
+final class TableAccess
+{
+	/** @var array<string, true> the tables that this process has found, so that later jobs need not look */
+	private static array $found = [];
+
+	/**
+	 * Call this before a job starts, while its scope is open. Any other failure is left to the job's first query,
+	 * because the job may need no database, or choose its tenant later.
+	 *
+	 * @param bool $isByDefault the job has not asked for fenced writes
+	 * @throws CannotFenceException
+	 */
+	public static function require(string $name, bool $isByDefault): void
+	{
+		$db = DatabaseConnections::open()[$name] ?? null;
+		$isConnected = $db?->getRawPdo() instanceof PDO;
+		$place = serialize([$name, array_filter((array) config("database.connections.$name"), is_scalar(...))]);
+		if (isset(self::$found[$place]) && !($isByDefault && $isConnected)) {
+			return;
+		}
+		try {
+			// Connecting now would tie the job to the current settings, although it may still choose a tenant there.
+			$isUsable = !$isConnected && self::isUsableInNewSession($name);
+			if ($isUsable || self::check(DB::connection($name), $isByDefault)) {
+				self::$found[$place] = true;
+			}
+		} catch (PDOException | InvalidArgumentException) {
+			DatabaseConnections::reconnectLost(...array_values(DatabaseConnections::open()));
+		}
+	}
+
+	/** @return bool false if it cannot tell now */
+	private static function check(Connection $db, bool $isByDefault): bool
+	{
+		$db->reconnectIfMissingConnection();
+		PdoSwitch::on($db);
+		$pdo = $db->getPdo();
+		if (!$pdo instanceof FencedPdo) {
+			return false;
+		}
+		// The query would take the snapshot of a caller's transaction, or discard the rows that PostgreSQL streams.
+		if ($pdo->inner->inTransaction() && (!$isByDefault || $pdo->fenced->raw->mayStream)) {
+			return false;
+		}
+		$pdo->refuseOwnStatementClass();
+		$obstacle = $pdo->defaultFence->obstacle();
+		if ($obstacle !== null) {
+			throw $obstacle;
+		}
+		return true;
+	}
+
+	/** This session lacks what listeners do to the application's connection, so only a success is final. */
+	private static function isUsableInNewSession(string $name): bool
+	{
+		$manager = DB::getFacadeRoot();
+		if (!$manager instanceof DatabaseManager) {
+			return false;
+		}
+		$db = (new ReflectionMethod(DatabaseManager::class, 'makeConnection'))->invoke($manager, $name);
+		try {
+			return self::check($db, isByDefault: true);
+		} catch (CannotFenceException) {
+			return false;
+		} finally {
+			// A driver of the application may return a connection that is in use.
+			if (!in_array($db, DatabaseConnections::open(), true)) {
+				$db->disconnect();
+			}
+		}
+	}
+}
