@@ -6,6 +6,6 @@ namespace RedisLock\Pdo;
 use LogicException;
 
 /** A statement was not run, because it cannot be fenced without changing its meaning. The message says what to do. */
-final class CannotFenceException extends LogicException
+class CannotFenceException extends LogicException
 {
 }
