@@ -1,0 +1,67 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\DependencyInjection;
+
+use RedisLock\Symfony\Audit\Settings;
+use RedisLock\Symfony\Messenger\Requirements;
+use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Symfony\Writes\FencedWrites;
+use RedisLock\Symfony\Writes\Readiness;
+use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
+use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\DependencyInjection\Reference;
+use Symfony\Component\Messenger\Event\WorkerStartedEvent;
+
+/**
+ * Fences the writes of every locked message, if the application has Doctrine and has not set fence_writes.
+ *
+ * @internal
+ */
+final class DefaultFencingPass implements CompilerPassInterface
+{
+	/** This parameter exists if fence_writes is not set. */
+	public const APPLIES = '.redislock.fences_by_default';
+
+	private const FAILURE_LISTENER = 'messenger.failure.send_failed_message_to_failure_transport_listener';
+
+	public function process(ContainerBuilder $container): void
+	{
+		if (!$container->hasParameter(self::APPLIES) || !$container->has(FencedWrites::class)) {
+			return;
+		}
+		$container->getDefinition(Requirements::class)->setArgument('$fenceWrites', true);
+		$unprotected = Settings::define($container, 'unprotected', self::withoutFailureTransport($container));
+		$container->register(Readiness::class, Readiness::class)
+			->setArguments([new Reference(Databases::class), $unprotected, false])
+			->addTag('kernel.event_listener', ['event' => WorkerStartedEvent::class, 'method' => 'onStart']);
+		$container->findDefinition(MiddlewarePass::UNDECORATED)
+			->setArgument('$readiness', new ServiceClosureArgument(new Reference(Readiness::class)));
+	}
+
+	/**
+	 * Adds the fence table to the schema, and makes workers check for it. An application that only uses Symfony's own
+	 * locks must not notice the default, so AuditPass calls this once it has seen a use of the table.
+	 */
+	public static function requireTable(ContainerBuilder $container): void
+	{
+		if ($container->hasParameter(self::APPLIES) && $container->hasDefinition(Databases::class)) {
+			$container->getDefinition(Databases::class)->replaceArgument(2, true);
+		}
+		if ($container->hasDefinition(Readiness::class)) {
+			$container->getDefinition(Readiness::class)->replaceArgument(2, true);
+		}
+	}
+
+	/** @return array<string, mixed> the DSN of each transport that deletes a failed message, by name */
+	private static function withoutFailureTransport(ContainerBuilder $container): array
+	{
+		$locator = $container->has(self::FAILURE_LISTENER)
+			? $container->findDefinition(self::FAILURE_LISTENER)->getArguments()[0] ?? null
+			: null;
+		$protected = $locator instanceof Reference ? $container->findDefinition("$locator")->getArgument(0) : [];
+		return array_diff_key(AuditPass::transports($container), $protected);
+	}
+}

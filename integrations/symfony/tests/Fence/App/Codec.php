@@ -1,0 +1,21 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests\Fence\App;
+
+use Closure;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Transport\Serialization\PhpSerializer;
+
+/** A serializer that lets a test refuse a message, or look at it. */
+final class Codec extends PhpSerializer
+{
+	public ?Closure $beforeEncode = null;
+
+	public function encode(Envelope $envelope): array
+	{
+		$this->beforeEncode?->__invoke($envelope);
+		return parent::encode($envelope);
+	}
+}
