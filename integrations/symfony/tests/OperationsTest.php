@@ -331,7 +331,7 @@ final class OperationsTest extends TestCase
 		$public = [Client::class, Checkpoints::class, 'lock.factory', 'mailer', 'mailer.transports'];
 		$public[] = 'messenger.transport.one';
 		$app = new Kernel([
-			'redislock' => ['messenger' => ['grace' => null, 'ttl' => 120]],
+			'redislock' => ['fence_writes' => false, 'messenger' => ['ttl' => 120]],
 			'framework' => [
 				'lock' => 'redislock',
 				'mailer' => ['dsn' => 'null://null'],

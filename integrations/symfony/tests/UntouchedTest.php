@@ -35,7 +35,7 @@ use Symfony\Component\Messenger\Worker;
 /** What an application had before there were checkpoints: the types of its services, and work that runs once. */
 final class UntouchedTest extends TestCase
 {
-	private const OFF = ['checkpoints' => false, 'grace' => null];
+	private const OFF = ['checkpoints' => false];
 
 	private const SERVICES = [
 		'cache.app', 'cache.app.taggable', 'cache.system', 'tagged', 'redis_tagged', 'files', 'http_client', 'scoped',
@@ -50,7 +50,7 @@ final class UntouchedTest extends TestCase
 
 	public function testInjectedServicesKeepTheirTypes(): void
 	{
-		[$alone, $on, $off] = array_map(self::services(...), [null, [], ['messenger' => self::OFF]]);
+		[$alone, $on, $off] = array_map(self::services(...), [null, [], ['fence_writes' => false, 'messenger' => self::OFF]]);
 		foreach (self::SERVICES as $id) {
 			$this->assertInstanceOf($alone[$id]::class, $on[$id], $id);
 			$this->assertSame($alone[$id]::class, $off[$id]::class, $id);
@@ -73,7 +73,7 @@ final class UntouchedTest extends TestCase
 
 	public function testTheFenceAfterRenewalHasEnded(): void
 	{
-		$this->assertSame(['done'], $this->attempts(['grace' => null], function (MessageLock $lock): void {
+		$this->assertSame(['done'], $this->attempts([], function (MessageLock $lock): void {
 			Eventually::true('the lease ends', fn () => !$lock->isHeld());
 			$this->assertGreaterThan(0, $lock->fence);
 		}, new LockStamp('task', 2.0, renewFor: 2.0)));

@@ -13,25 +13,18 @@ final class Wiring
 {
 	/**
 	 * @param Settings $resources what each resource of framework.lock names: a DSN, "redislock" or a service's class
-	 * @param Settings|null $forTasks unused, but a container that version 1.5.2 has compiled passes it
-	 * @param Settings $transports the DSNs of Messenger's transports, except those for failed messages
 	 * @param bool $usesStore a service other than those resources asks for the bundle's LockFactory or LockStore
 	 * @param bool $locksMessages the bundle's middleware exists, or one that the application has built
 	 * @param list<class-string> $messages the known classes of messages that name a lock
-	 * @param array<string, list<string>> $misplaced each place where something other than a message names a lock,
-	 *        with the classes and names of the commands that it is in
 	 * @param bool $isDebug the kernel is in debug mode, as it is in development and in tests
 	 */
 	public function __construct(
 		public readonly Settings $resources,
-		public readonly ?Settings $forTasks,
-		public readonly Settings $transports,
 		public readonly bool $hasOwnClient,
 		public readonly bool $usesStore,
 		public readonly bool $usesSemaphores,
 		public readonly bool $locksMessages,
 		public readonly array $messages,
-		public readonly array $misplaced,
 		public readonly bool $isDebug,
 	) {
 	}

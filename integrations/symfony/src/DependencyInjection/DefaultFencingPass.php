@@ -22,14 +22,32 @@ use Symfony\Component\Messenger\Event\WorkerStartedEvent;
  */
 final class DefaultFencingPass implements CompilerPassInterface
 {
-	/** This parameter exists if fence_writes is not set. */
-	public const APPLIES = '.redislock.fences_by_default';
+	/** This parameter exists if fence_writes is not set. It says whether the application has set fence_connections. */
+	private const APPLIES = '.redislock.fences_by_default';
 
 	private const FAILURE_LISTENER = 'messenger.failure.send_failed_message_to_failure_transport_listener';
 
+	/**
+	 * @param array<string, mixed> $config
+	 * @return array<string, mixed> the configuration for FencedWritesPass
+	 */
+	public static function load(array $config, ContainerBuilder $container): array
+	{
+		if (!isset($config['fence_writes'])) {
+			$container->setParameter(self::APPLIES, $config['fence_connections'] !== []);
+		}
+		// True gives each connection a wrapper for the fence alone. That would slow down every query, so the default
+		// shares the wrapper of the checkpoints if there is one.
+		return $config + ['fence_writes' => !$config['messenger']['checkpoints']];
+	}
+
 	public function process(ContainerBuilder $container): void
 	{
-		if (!$container->hasParameter(self::APPLIES) || !$container->has(FencedWrites::class)) {
+		if (!$container->hasParameter(self::APPLIES) || !$container->has(Databases::class)) {
+			return;
+		}
+		$container->getDefinition(Databases::class)->replaceArgument(2, $container->getParameter(self::APPLIES));
+		if (!$container->has(FencedWrites::class)) {
 			return;
 		}
 		$container->getDefinition(Requirements::class)->setArgument('$fenceWrites', true);

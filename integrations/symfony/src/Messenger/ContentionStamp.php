@@ -5,7 +5,11 @@ namespace RedisLock\Symfony\Messenger;
 
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
-/** How often a message was sent back because somebody else held its lock. */
+/**
+ * With the count 0, it marks a message whose sender has taken the lock. Workers of 1.9.3 also count requeues in it.
+ *
+ * @internal
+ */
 final class ContentionStamp implements StampInterface
 {
 	public function __construct(public readonly int $count)

@@ -16,13 +16,16 @@ use Symfony\Component\Messenger\Middleware\StackInterface;
  */
 final class LockGate implements MiddlewareInterface
 {
-	/** @param Closure(): LockMiddleware $locks lazy, because its logger may depend on a bus that is built by hand */
-	public function __construct(private readonly Closure $locks)
+	/**
+	 * @param Closure(): LockMiddleware $locks lazy, because its logger may depend on a bus that is built by hand
+	 * @param bool $standsAlone its bus has no LockMiddleware
+	 */
+	public function __construct(private readonly Closure $locks, private readonly bool $standsAlone = false)
 	{
 	}
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
-		return ($this->locks)()->handleUnsent($envelope, $stack);
+		return ($this->locks)()->handleUnsent($envelope, $stack, $this->standsAlone);
 	}
 }

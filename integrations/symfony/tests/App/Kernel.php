@@ -112,6 +112,8 @@ final class Kernel extends BaseKernel
 		]]]);
 		$container->extension('redislock', ($settings['redislock'] ?? []) + [
 			'dsn' => '%env(REDISLOCK_DSN)%',
+			// These tests show what the lock alone protects. Those of fenced writes have an application of their own.
+			'fence_writes' => false,
 			'messenger' => ['min_delay' => 0.02, 'max_delay' => 0.2],
 		]);
 		if (isset($settings['services'])) {

@@ -21,7 +21,7 @@ use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
-/** A synchronous message has its lock before the middleware, which may still queue it or name another lock. */
+/** A synchronous message has its lock before the middleware, which may still queue it or change its options. */
 #[Group('fence')]
 final class LockFirstTest extends FenceTestCase
 {
@@ -81,7 +81,7 @@ final class LockFirstTest extends FenceTestCase
 		});
 		$shop->dispatch(new Work(), Shop::stamp(), new TransportNamesStamp($route));
 		$shop->dispatch(new Work(), Shop::stamp('a', false), new TransportNamesStamp($route));
-		$this->assertSame([['0', '1'], null], [$shop->notes(), $shop->service('logger')->first('old snapshot')]);
+		$this->assertSame(['0', '1'], $shop->notes());
 	}
 
 	public function testTheWritesOfAMiddlewareAreFenced(): void
@@ -103,10 +103,14 @@ final class LockFirstTest extends FenceTestCase
 	#[TestWith(['mysql', true])]
 	public function testAMiddlewareMaySwitchTheTenant(string $driver, bool $hasDefaultFences): void
 	{
-		$shop = $this->shop($driver, self::BUS);
+		$shop = $this->shop($driver, self::BUS + ($hasDefaultFences ? [] : ['redislock' => ['fence_writes' => true]]));
 		[$enter, $leave, $remove] = self::tenant($shop);
-		$shop->service('outer')->around = static function (Envelope $envelope, Closure $next) use ($enter, $leave) {
+		$switch = (object) ['clears' => true];
+		$shop->service('outer')->around = static function ($envelope, $next) use ($shop, $switch, $enter, $leave) {
 			$enter();
+			if ($switch->clears) {
+				$shop->entities->clear();
+			}
 			try {
 				return $next($envelope);
 			} finally {
@@ -124,17 +128,18 @@ final class LockFirstTest extends FenceTestCase
 			if (!$hasDefaultFences) {
 				$shop->dropTables('redislock_fences');
 			}
-			// The default database has no such row.
-			$kept = $shop->handle(static fn (): Counter => $shop->entities->find(Counter::class, 3));
-			$increment = static function () use ($shop, $kept): int {
-				$kept->n++;
-				return ++$shop->entities->find(Counter::class, 1)->n;
-			};
+			$increment = static fn (): int => ++$shop->entities->find(Counter::class, 1)->n;
 			$seen = [$shop->handle($increment), $shop->handle($increment)];
+			if ($hasDefaultFences) {
+				// The entity has been reloaded from the default database before the switch.
+				$switch->clears = false;
+				$problem = $this->failureOf(static fn () => $shop->handle($increment));
+				$this->assertStringContainsString('has switched databases', $problem->getMessage());
+			}
 			$enter();
 			$stored = $shop->db->fetchFirstColumn('SELECT n FROM counters ORDER BY id');
 			$claims = $shop->db->fetchOne('SELECT COUNT(*) FROM redislock_fences') - $rows;
-			$this->assertSame([[1001, 1002], [1002, 32], 1, [0, 0]], [$seen, $stored, $claims, $shop->counters()]);
+			$this->assertSame([[1001, 1002], [1002, 30], 1, [0, 0]], [$seen, $stored, $claims, $shop->counters()]);
 		} finally {
 			$shop->db->close();
 			$remove();
@@ -230,23 +235,6 @@ final class LockFirstTest extends FenceTestCase
 		$this->assertNull($shop->dispatch(new Work(), $stamp)->last(ContentionStamp::class));
 	}
 
-	#[TestWith([[]])]
-	#[TestWith([['sync']])]
-	public function testAMiddlewareMayNameAnotherLock(array $route): void
-	{
-		$shop = $this->shop(settings: self::BUS);
-		self::before($shop, 'inner', static fn (Envelope $one): Envelope => $one->with(Shop::stamp('b', false)));
-		$seen = [];
-		$work = new Work(static function () use ($shop, &$seen): void {
-			$seen[] = [self::isHeld($shop, 'a'), self::isHeld($shop, 'b')];
-		});
-		$shop->dispatch($work, Shop::stamp('a', false), new TransportNamesStamp($route));
-		($rival = $shop->service(Client::class)->lock('a'))->acquire();
-		$shop->dispatch($work, Shop::stamp('a', false), new TransportNamesStamp($route));
-		$this->assertSame([[[false, true], [true, true]], false], [$seen, self::isHeld($shop, 'b')]);
-		$this->assertTrue($rival->release());
-	}
-
 	public function testAMiddlewareMayRemoveTheStamp(): void
 	{
 		$shop = $this->shop(settings: self::BUS);
@@ -261,7 +249,7 @@ final class LockFirstTest extends FenceTestCase
 		$shop = $this->shop($driver, self::BUS);
 		self::before($shop, 'inner', static function (Envelope $envelope) use ($shop): Envelope {
 			$shop->db->insert('notes', ['body' => $shop->db->fetchOne('SELECT COUNT(*) FROM notes')]);
-			return $envelope->with(new LockStamp('a', minHold: 600.0, fenceWrites: true));
+			return $envelope->with(new LockStamp('a', 3600.0, minHold: 600.0, fenceWrites: true));
 		});
 		$shop->handle(static fn (Connection $db) => $db->insert('notes', ['body' => 'handler']));
 		$this->assertSame([['0', 'handler'], true], [$shop->notes(), self::isHeld($shop)]);

@@ -26,7 +26,7 @@ final class ReadinessTest extends FenceTestCase
 	#[DataProviderExternal(Shop::class, 'drivers')]
 	public function testNoWorkerStartsWithoutTheTable(string $driver): void
 	{
-		$shop = $this->shop($driver);
+		$shop = $this->shop($driver, ['fenced' => true]);
 		$shop->queue(new Work($this->payAndRecord(...)), new LockStamp('a'));
 		$shop->dropTables('redislock_fences');
 		$problem = $this->failureOf($shop->consume(...));
@@ -93,7 +93,7 @@ final class ReadinessTest extends FenceTestCase
 
 	public function testNoWorkerStartsWithoutAFailureTransport(): void
 	{
-		$shop = $this->shop('sqlite', self::DELETES);
+		$shop = $this->shop('sqlite', self::DELETES + ['once' => true]);
 		$shop->queue(new Work($this->payAndRecord(...)), new LockStamp('a'));
 		$this->assertStringMatchesFormat(
 			'The transport "async" has no failure transport%sframework.messenger.failure_transport%sfence_writes%s',
@@ -110,7 +110,7 @@ final class ReadinessTest extends FenceTestCase
 	]]])]
 	public function testEachWayOutLetsTheWorkerStart(array $settings): void
 	{
-		$shop = $this->shop('sqlite', $settings);
+		$shop = $this->shop('sqlite', $settings + ['once' => true]);
 		$shop->queue(new Work($this->payAndRecord(...)), new LockStamp('a'));
 		$this->assertSame([['handled'], ['paid']], [$shop->consume(), $shop->notes()]);
 	}

@@ -130,7 +130,7 @@ final class RequeueTest extends FenceTestCase
 			$this->app->queue(new FencedWork(), new LockStamp('a'));
 		}));
 		$this->assertSame([['IgnoredLockException'], ['done']], [$this->work(), $this->app->notes()]);
-		$this->assertCount(1, $this->app->service('messenger.transport.discard')->getSent());
+		$this->assertNotNull($this->app->service('logger')->first('will be sent to the failure transport'));
 	}
 
 	private function start(array $messenger = [], int $retries = 1): void

@@ -42,7 +42,7 @@ final class Scene
 
 	public readonly ContainerInterface $services;
 
-	/** The failure of the message that a worker has handled last. */
+	/** Why the last message of a worker has failed, or was requeued although its lock was free. */
 	public ?Throwable $failure = null;
 
 	/** @param array<string, mixed> $config "redislock", "framework", "services", "aliases" and "parameters" */
@@ -126,6 +126,7 @@ final class Scene
 		$events->addListener(WorkerRunningEvent::class, static fn ($event) => $event->getWorker()->stop());
 		$events->addListener(WorkerMessageFailedEvent::class, fn ($event) => $this->failure = $event->getThrowable());
 		(new Worker(['queue' => $this->services->get('queue')], $this->services->get('bus'), $events))->run();
+		$this->failure ??= $this->services->get('logger')->first('so it is requeued')['context']['exception'] ?? null;
 	}
 
 	/** @return list<Envelope> those that a worker has sent back */

@@ -230,6 +230,19 @@ final class Controller
 	}
 }
 
+final class UnimportedController
+{
+	#[namespace\Locked('a')]
+	public function show(): void
+	{
+	}
+}
+
+#[namespace\Locked('a')]
+final class UnimportedCommand extends Command
+{
+}
+
 final class Tenancy implements MiddlewareInterface
 {
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope

@@ -100,8 +100,12 @@ final class ItsOwnHandler
 	}
 }
 
+interface HasAccount
+{
+}
+
 #[Locked('interface')]
-interface AboutAccount
+interface AboutAccount extends HasAccount
 {
 }
 
@@ -114,7 +118,7 @@ final class ByInterface implements AboutAccount
 {
 }
 
-final class ByTrait implements AboutAccount
+final class ByTrait implements HasAccount
 {
 	use LocksAccount;
 }
@@ -124,7 +128,7 @@ trait ChargesAccount
 	use LocksAccount;
 }
 
-final class ByNestedTrait implements AboutAccount
+final class ByNestedTrait implements HasAccount
 {
 	use ChargesAccount;
 }
@@ -137,7 +141,7 @@ final class ByClass implements AboutAccount
 #[AsMessageHandler]
 final class AccountHandler
 {
-	public function __invoke(AboutAccount $message, ?MessageLock $lock = null): ?string
+	public function __invoke(HasAccount $message, ?MessageLock $lock = null): ?string
 	{
 		return $lock?->name;
 	}

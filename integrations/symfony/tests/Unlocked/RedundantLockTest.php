@@ -7,29 +7,35 @@ namespace RedisLock\Symfony\Tests\Unlocked;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Symfony\Messenger\Locked;
-use RedisLock\Symfony\Messenger\LockedMessage;
 use RedisLock\Symfony\Messenger\MessageLock;
 use stdClass;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Messenger\Stamp\HandledStamp;
 
-/** #[Locked] on a handler is harmless if each message that it handles names a lock. */
+/** #[Locked] on a handler is harmless if it only repeats the attribute of each message that it handles. */
 final class RedundantLockTest extends TestCase
 {
 	public function testTheHandlerRunsUnderTheLockOfItsMessage(): void
 	{
 		$bus = self::bus([
-			MarkedClass::class => [['method' => '__invoke'], ['method' => 'any', 'handles' => Refund::class]],
-			MarkedMethods::class => [['method' => 'pay'], ['method' => 'refund'], ['method' => 'plain']],
+			MarkedClass::class => [['method' => '__invoke']],
+			MarkedMethods::class =>
+				[['method' => 'pay'], ['method' => 'refund', 'handles' => Refund::class], ['method' => 'plain']],
 		]);
 		$results = static fn (object $message): array => array_map(
 			static fn (HandledStamp $stamp) => $stamp->getResult(),
 			$bus->dispatch($message)->all(HandledStamp::class),
 		);
 		$this->assertSame(['payment', 'payment'], $results(new Payment()));
-		$this->assertSame(['refund', 'refund'], $results(new Refund()));
+		$this->assertSame(['refund'], $results(new Refund()));
 		$this->assertSame([null], $results(new stdClass()));
+	}
+
+	public function testAHandlerThatNamesAnotherLockIsRefused(): void
+	{
+		$this->expectExceptionMessage('MarkedClass has no effect');
+		self::bus([MarkedClass::class => [['method' => 'any', 'handles' => Refund::class]]]);
 	}
 
 	public static function unlocked(): array
@@ -67,12 +73,9 @@ final class Payment
 {
 }
 
-final class Refund implements LockedMessage
+#[Locked('refund')]
+final class Refund
 {
-	public function lockName(): string
-	{
-		return 'refund';
-	}
 }
 
 #[Locked('payment')]
@@ -102,7 +105,7 @@ final class MarkedMethods
 	}
 
 	#[Locked('refund')]
-	public function refund(LockedMessage $message, MessageLock $lock): string
+	public function refund(object $message, MessageLock $lock): string
 	{
 		return $lock->name;
 	}

@@ -119,6 +119,7 @@ final class Kernel extends BaseKernel
 		$container->extension('redislock', [
 			'dsn' => '%env(REDISLOCK_DSN)%',
 			'timeout' => 20,
+			'fence_writes' => false,
 			'fence_connections' => ['default'],
 			'messenger' => $this->settings + ['min_delay' => 600, 'max_delay' => 600, 'limit' => 1, 'ttl' => 120],
 		]);

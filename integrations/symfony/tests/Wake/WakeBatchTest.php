@@ -17,7 +17,7 @@ final class WakeBatchTest extends FenceTestCase
 	{
 		$shop = $this->shop('pgsql', [
 			'middleware' => ['doctrine_transaction'],
-			'redislock' => ['messenger' => ['wake' => true, 'min_delay' => 600, 'max_delay' => 600]],
+			'redislock' => ['messenger' => ['min_delay' => 600, 'max_delay' => 600]],
 		]);
 		$work = new Work(static fn ($db) => $db->executeStatement('UPDATE counters SET n = n + 1 WHERE id = 1'));
 		$shop->queue(new BatchWork($work), Shop::stamp('a'));
