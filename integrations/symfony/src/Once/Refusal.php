@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Once;
 
 use RedisLock\Pdo\CannotFenceException;
 use Symfony\Component\Messenger\Exception\UnrecoverableExceptionInterface;
+use Throwable;
 
 /**
  * Sends a message to the failure transport at once. A retry would be refused too, but would first repeat what its
@@ -15,4 +16,14 @@ use Symfony\Component\Messenger\Exception\UnrecoverableExceptionInterface;
  */
 final class Refusal extends CannotFenceException implements UnrecoverableExceptionInterface
 {
+	/** Returns a refusal if one has caused the problem, and otherwise the problem itself. */
+	public static function expose(Throwable $problem): Throwable
+	{
+		for ($cause = $problem; $cause !== null; $cause = $cause->getPrevious()) {
+			if ($cause instanceof self) {
+				return $cause === $problem ? $problem : new self($cause->getMessage(), 0, $problem);
+			}
+		}
+		return $problem;
+	}
 }

@@ -4,7 +4,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Reload;
 
-use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Mapping\ClassMetadata;
 use LogicException;
@@ -20,14 +19,9 @@ final class EntityField
 	public function __construct(
 		private readonly EntityManagerInterface $manager,
 		private readonly ClassMetadata $class,
-		public readonly object $entity,
+		private readonly object $entity,
 		private readonly string $name,
 	) {
-	}
-
-	public function get(): mixed
-	{
-		return $this->class->getFieldValue($this->entity, $this->name);
 	}
 
 	/** @throws LogicException if the property is readonly */
@@ -48,14 +42,5 @@ final class EntityField
 		foreach ($values as $name => $one) {
 			$this->class->setFieldValue($this->entity, $name, $one);
 		}
-	}
-
-	/** @return Closure(): void undoes the change, so that the entity also has the same embedded object as before */
-	public function setTemporarily(mixed $value): Closure
-	{
-		$property = explode('.', $this->name)[0];
-		$current = $this->class->getFieldValue($this->entity, $property);
-		$this->set($value);
-		return fn () => $this->class->setFieldValue($this->entity, $property, $current);
 	}
 }

@@ -46,7 +46,7 @@ final class CurrentDataTest extends FenceTestCase
 		$shop = $this->shop();
 		$shop->entities->find(Counter::class, 2)->n = 7;
 		$shop->entities->persist(new Invoice('A', 1, $shop->entities->getReference(Counter::class, 1)));
-		$shop->other->exec('UPDATE counters SET n = 1');
+		$shop->other->exec('UPDATE counters SET n = 1 WHERE id = 1');
 		$shop->handle(self::increment(...));
 		$this->assertSame([[2, 7], [1]], [$shop->counters(), $shop->column('SELECT counter_id FROM invoices')]);
 	}

@@ -20,9 +20,8 @@ final class KeptExceptionTest extends FenceTestCase
 	private const DUPLICATE = 'INSERT INTO counters (id, n) VALUES (1, 0)';
 
 	private const SETTINGS = [
-		'environment' => 'dev',
 		'once' => true,
-		'redislock' => ['strict' => true, 'fence_writes' => true],
+		'redislock' => ['fence_writes' => true],
 	];
 
 	private string|false $setting;
@@ -72,7 +71,7 @@ final class KeptExceptionTest extends FenceTestCase
 			'exception' => static fn () => $once->run('id', static fn () => throw new DomainException()),
 			'statement' => static fn ($db) => $once->run('id', static fn () => $db->executeStatement(self::DUPLICATE)),
 			'refusal' => static fn ($db) => $once->run('id', static fn () => $db->executeStatement('COMMIT')),
-			'strict' => static function () use ($shop, $once): void {
+			'earlier change' => static function () use ($shop, $once): void {
 				$shop->entities->persist(new Note('early'));
 				$once->run('id', static fn () => null);
 			},

@@ -3,16 +3,15 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence;
 
-use DomainException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Pdo\Schema;
+use RedisLock\Pdo\Writes\Unfinished;
 use RedisLock\Pdo\Writes\UnfinishedException;
 use RedisLock\Symfony\Tests\Fence\Webhook\WebhookTestCase;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Console\Tester\CommandTester;
-use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
 
 /** bin/console redislock:once */
 #[Group('fence')]
@@ -25,16 +24,13 @@ final class OnceCommandTest extends WebhookTestCase
 	{
 		$this->start('bus', $driver);
 		$id = "<info>'\"\e\0\xff";
-		$handler = function () use ($id): void {
-			$work = fn () => [$this->charge(), $this->send('broker', null, new DispatchAfterCurrentBusStamp())];
-			if ($this->lock()->once($id, $work)) {
-				throw new DomainException();
-			}
-		};
+		$handler = fn () => $this->lock()->once($id, $this->charge(...));
 		$charge = fn (string $id): bool => $this->service()->run($id, $this->charge(...));
 		$webhook = fn () => $this->app->request(static fn () => $charge($id));
 		$loop = static fn () => array_map($charge, [$id, 'next']);
-		$this->assertSame(['DomainException', 'UnfinishedException'], $this->consume($handler));
+		$charge($id);
+		$this->other->exec('UPDATE redislock_fences SET checks = ' . Unfinished::AfterCommit->value);
+		$this->assertSame(['UnfinishedException'], $this->consume($handler));
 		$this->assertInstanceOf(UnfinishedException::class, $this->failureOf($webhook));
 		$this->assertInstanceOf(UnfinishedException::class, $this->failureOf($loop));
 

@@ -152,9 +152,7 @@ final class OnceFailureTest extends WebhookTestCase
 		$this->start('web');
 		$this->db->setNestTransactionsWithSavepoints(true);
 		array_map(fn () => $this->db->beginTransaction(), range(1, $levels));
-		// It is the first flush of once() that writes this.
-		$this->charge();
-		$this->service()->run('id', static fn () => null);
+		$this->service()->run('id', $this->charge(...));
 		$this->db->$method();
 		$this->entities->clear();
 		$this->assertSame(1000, $this->entities->find(Wallet::class, 1)->cents);

@@ -61,9 +61,9 @@ final class OnceTest extends FenceTestCase
 		$skips = new Work(fn () => $lock->once('id', $this->increment(...)));
 		$this->app->queue(new BatchWork($skips), Shop::stamp());
 		$this->app->queue(new BatchWork(new Work()), Shop::stamp('b'));
-		$this->assertSame(['handled', 'handled'], $this->app->consume());
+		$this->assertSame(['UnfinishedException', 'handled'], $this->app->consume());
 		$this->app->queue(new BatchWork($skips), Shop::stamp());
-		$this->assertSame([['handled'], [1, 0]], [$this->app->consume(), $this->app->counters()]);
+		$this->assertSame([['UnfinishedException'], [1, 0]], [$this->app->consume(), $this->app->counters()]);
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]
@@ -87,22 +87,6 @@ final class OnceTest extends FenceTestCase
 		$this->assertRefused(fn () => $this->handleOnce(fn () => [$this->increment(), $this->app->overtake()]));
 		$this->assertSame([0, 0], $this->app->counters());
 		$this->assertSame([true, [1, 0]], [$this->handleOnce(), $this->app->counters()]);
-	}
-
-	public function testEarlierChangesDoNotDependOnTheId(): void
-	{
-		$this->app = $this->shop();
-		foreach (['new', 'known'] as $body) {
-			$this->app->handle(function () use ($body): void {
-				$this->app->entities->persist(new Note($body));
-				$this->lock()->once('id', $this->increment(...));
-			});
-		}
-		$this->failureOf(fn () => $this->app->handle(function (): void {
-			$this->app->entities->persist(new Note('rolled back'));
-			$this->lock()->once('other', static fn () => throw new DomainException());
-		}));
-		$this->assertSame([['known', 'new', 'rolled back'], [1, 0]], [$this->app->notes(), $this->app->counters()]);
 	}
 
 	#[TestWith([[]])]

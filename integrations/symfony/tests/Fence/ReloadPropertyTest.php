@@ -8,6 +8,7 @@ use Closure;
 use DateTimeInterface;
 use Doctrine\ORM\EntityManager;
 use Doctrine\ORM\EntityManagerInterface as Entities;
+use Doctrine\ORM\OptimisticLockException;
 use Doctrine\ORM\PersistentCollection;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
@@ -25,7 +26,7 @@ use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
 /**
  * With no other writer, a lock changes no object. With one, the handler sees what a new entity manager loads, after
- * the sender's unflushed changes. TEST_SHAPES is the number of seeds for each database.
+ * the sender's unflushed changes, or is refused if they conflict. TEST_SHAPES is the number of seeds for each database.
  */
 #[Group('fence')]
 final class ReloadPropertyTest extends ShapesTestCase
@@ -63,7 +64,15 @@ final class ReloadPropertyTest extends ShapesTestCase
 		$work = new Work(static function () use ($entities, &$after): void {
 			$after = self::state($entities);
 		});
-		$shop->dispatch($work, Shop::stamp(), new TransportNamesStamp($this->some(['sync'])));
+		$stamps = [Shop::stamp(), new TransportNamesStamp($this->some(['sync']))];
+		$dispatch = static fn () => $shop->dispatch($work, ...$stamps);
+		if (self::isConflict($own, $statements)) {
+			$this->assertInstanceOf(OptimisticLockException::class, $this->failureOf($dispatch), $case);
+			$this->assertNull($after, $case);
+			$shop->service('doctrine')->resetManager();
+			return;
+		}
+		$dispatch();
 
 		if ($writer === 'none') {
 			$this->assertSame($before, $after, $case);
@@ -85,6 +94,13 @@ final class ReloadPropertyTest extends ShapesTestCase
 		$entities->flush();
 		$entities->clear();
 		$this->assertSame($expected, self::view($entities, $wasInserted), "$case: after the flush");
+	}
+
+	/** Whether the sender and the other writer have changed the same column of a row. */
+	private static function isConflict(array $own, array $statements): bool
+	{
+		return (isset($own['own name']) && preg_grep('/SET name =/', $statements) !== [])
+			|| (isset($own['own quantity']) && preg_grep('/SET quantity =/', $statements) !== []);
 	}
 
 	/** Some entities are loaded, some are references, and some collections are loaded lazily or by a fetch join. */

@@ -4,68 +4,149 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence;
 
+use Closure;
+use Doctrine\ORM\OptimisticLockException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
+use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Symfony\Messenger\SkipEntityReloadStamp;
-use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Invoice;
+use RedisLock\Symfony\Tests\Fence\App\Entity\Money;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Note;
 use RedisLock\Symfony\Tests\Fence\App\Entity\State;
 use RedisLock\Symfony\Tests\Fence\App\Work;
+use RedisLock\Symfony\Tests\Fence\Shapes\Contract;
+use RedisLock\Symfony\Tests\Fence\Shapes\Instalment;
+use RedisLock\Symfony\Tests\Fence\Shapes\ShapesTestCase;
 
-/** A controller has seen an open invoice. Another request pays it before the controller's message gets its lock. */
+/** A controller has seen an open invoice. Another request pays it before the controller gets its lock. */
 #[Group('fence')]
-final class ReloadVersionTest extends FenceTestCase
+final class ReloadVersionTest extends ShapesTestCase
 {
-	private const OTHER_PAYS = "UPDATE invoices SET state = 'paid', version = version + 1";
+	private const OTHER_PAYS = "UPDATE invoices SET state = 'paid', version = version + 1 WHERE number = 41";
+
+	private Shop $app;
+
+	protected function tearDown(): void
+	{
+		unset($this->app);
+		parent::tearDown();
+	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]
-	public function testTheLogWarnsOnceForEachClassAndTheHandlerCanCheck(string $driver): void
+	public function testAHandlerWhoseLockNamesTheInvoiceCannotPayItAgain(string $driver): void
 	{
-		$shop = $this->shop($driver);
-		[$invoice] = [self::invoice($shop, 1), self::invoice($shop, 2)];
-		$shop->other->exec(self::OTHER_PAYS);
-		$this->assertSame(State::Paid, $shop->handle(static fn () => $invoice->state));
-		$shop->handle(static fn () => null);
-		$this->assertSame([['entity' => Invoice::class, 'fields' => 'state']], self::warnings($shop));
-		$this->assertNotNull($shop->service('logger')->first('SkipEntityReloadStamp'));
+		$this->start($driver);
+		$handler = fn () => [$this->pay($this->invoice()), $this->app->entities->flush()];
+		$this->assertConflict(fn () => $this->app->handle($handler, Shop::stamp('invoice:A-41')));
+	}
+
+	#[TestWith(['entity'])]
+	#[TestWith(['ID'])]
+	public function testNorCanACallbackThatHasTheInvoiceOrItsId(string $what): void
+	{
+		$this->start();
+		$invoice = $this->invoice();
+		$id = ['series' => 'A', 'number' => 41];
+		$this->assertConflict(fn () => $this->fenced($what === 'entity'
+			? fn () => $this->pay($invoice)
+			: fn ($lock) => $lock->once('id', fn () => $this->pay($this->app->entities->find(Invoice::class, $id)))));
+	}
+
+	public function testAnOuterLockAndAnEarlierReloadCountToo(): void
+	{
+		$this->start();
+		$this->fenced(static fn () => null);
+		$inner = fn () => $this->fenced(fn () => $this->pay($this->invoice()));
+		$this->assertConflict(fn () => $this->fenced($inner, 'invoice:A:41'));
+	}
+
+	public function testNorCanAFlushThatLinksANewRowToTheEntity(): void
+	{
+		$this->app = $this->shapes();
+		self::fill($this->app);
+		$this->app->other->exec('UPDATE shape_contracts SET fee = 0, version = 2');
+		$this->assertConflict(fn () => $this->app->handle(function ($db, $entities): void {
+			$contract = $entities->find(Contract::class, 1);
+			$contract->fee = 0;
+			$entities->persist(new Instalment(1, $contract));
+			$entities->flush();
+		}, Shop::stamp('fees')));
+		$this->assertSame([], $this->app->column('SELECT id FROM shape_instalments'));
+	}
+
+	#[DataProviderExternal(Shop::class, 'drivers')]
+	public function testAnAssignedTextIsNoticedUnderAnyLockAndAReadIsNot(string $driver): void
+	{
+		$this->start($driver, "UPDATE invoices SET total_currency = 'USD', version = 2");
+		$this->fenced(fn () => $this->note($this->invoice()->total->currency), 'invoice:A:41');
+		$assign = fn () => [$this->invoice()->total = new Money(100, 'USD'), $this->note('payout')];
+		$this->assertConflict(fn () => $this->fenced($assign), ['USD']);
+	}
+
+	/** The record of a payment must not depend on another invoice that the process happens to have loaded. */
+	#[DataProviderExternal(Shop::class, 'drivers')]
+	public function testALoopPaysTheOtherInvoicesAndChecksAgain(string $driver): void
+	{
+		$this->start($driver);
+		foreach ([$this->invoice(4), $this->invoice(), $this->invoice(410)] as $invoice) {
+			$this->fenced(fn () => $invoice->state === State::Paid || $this->pay($invoice), "A:$invoice->number");
+		}
+		$this->note('done');
+		$this->app->entities->flush();
+		$this->assertSame(['done', 'payout 4', 'payout 410'], $this->app->notes());
+	}
+
+	public function testACallbackThatRefreshesTheInvoiceMayWriteAnything(): void
+	{
+		$this->start();
+		$invoice = $this->invoice();
+		$this->fenced(fn () => [$this->app->entities->refresh($invoice), $this->note('already paid')]);
+		$this->assertSame(['already paid'], $this->app->notes());
 	}
 
 	public function testWithTheStampDoctrineReportsTheConflict(): void
 	{
-		$shop = $this->shop();
-		$invoice = self::invoice($shop, 1);
-		$shop->other->exec(self::OTHER_PAYS);
-		$pay = new Work(static function () use ($shop, $invoice): void {
-			$invoice->state = State::Paid;
-			$shop->entities->persist(new Note('payout'));
-			$shop->entities->flush();
-		});
-		$failure = $this->failureOf(static fn () => $shop->dispatch($pay, Shop::stamp(), new SkipEntityReloadStamp()));
-		$this->assertSame('OptimisticLockException', Shop::cause($failure));
-		$this->assertSame([[], []], [$shop->notes(), self::warnings($shop)]);
+		$this->start();
+		$pay = new Work(fn () => [$this->pay($this->invoice()), $this->app->entities->flush()]);
+		$this->assertConflict(fn () => $this->app->dispatch($pay, Shop::stamp(), new SkipEntityReloadStamp()));
 	}
 
-	public function testAnUnflushedValueOrAnEntityWithoutAVersionIsNoReasonToWarn(): void
+	private function start(string $driver = 'sqlite', string $change = self::OTHER_PAYS): void
 	{
-		$shop = $this->shop();
-		self::invoice($shop, 1)->state = State::Paid;
-		$counter = $shop->entities->find(Counter::class, 1);
-		$shop->other->exec(self::OTHER_PAYS);
-		$shop->other->exec('UPDATE counters SET n = 5');
-		$this->assertSame([5, []], [$shop->handle(static fn () => $counter->n), self::warnings($shop)]);
+		$this->app = $this->shop($driver, ['fenced' => true]);
+		foreach ([4, 41, 410] as $number) {
+			$this->app->entities->persist(new Invoice('A', $number));
+		}
+		$this->app->entities->flush();
+		$this->app->other->exec($change);
 	}
 
-	private static function invoice(Shop $shop, int $number): Invoice
+	private function fenced(Closure $work, string $name = 'payouts'): void
 	{
-		$shop->entities->persist($invoice = new Invoice('A', $number));
-		$shop->entities->flush();
-		return $invoice;
+		$this->app->service('fenced')->run($name, $work);
 	}
 
-	private static function warnings(Shop $shop): array
+	private function invoice(int $number = 41): Invoice
 	{
-		$lines = array_filter($shop->service('logger')->lines, static fn (array $line) => $line['level'] === 'warning');
-		return array_column($lines, 'context');
+		return $this->app->entities->find(Invoice::class, ['series' => 'A', 'number' => $number]);
+	}
+
+	private function pay(Invoice $invoice): void
+	{
+		$invoice->state = State::Paid;
+		$this->note("payout $invoice->number");
+	}
+
+	private function note(string $body): void
+	{
+		$this->app->entities->persist(new Note($body));
+	}
+
+	private function assertConflict(Closure $work, array $notes = []): void
+	{
+		$problem = $this->failureOf($work);
+		$this->assertInstanceOf(OptimisticLockException::class, $problem->getPrevious() ?? $problem);
+		$this->assertSame([$notes, false], [$this->app->notes(), $this->app->entities->isOpen()]);
 	}
 }

@@ -18,7 +18,7 @@ abstract class ShapesTestCase extends FenceTestCase
 
 	/** Each comes before those that it refers to. */
 	private const TABLES = [
-		'parts', 'contracts', 'slots', 'gifts', 'lines', 'links', 'fans', 'tags', 'baskets', 'customers',
+		'parts', 'instalments', 'contracts', 'slots', 'gifts', 'lines', 'links', 'fans', 'tags', 'baskets', 'customers',
 	];
 
 	private ?Shop $current = null;
@@ -47,7 +47,7 @@ abstract class ShapesTestCase extends FenceTestCase
 			->addDriver(new AttributeDriver([__DIR__], true), __NAMESPACE__);
 		$configuration->addFilter('stock', InStock::class);
 		$classes = [Customer::class, Basket::class, Tag::class, Line::class, Gift::class, Slot::class, Contract::class];
-		$classes = array_map($shop->entities->getClassMetadata(...), $classes);
+		$classes = array_map($shop->entities->getClassMetadata(...), [...$classes, Instalment::class]);
 		$isNative = method_exists($configuration, 'isNativeLazyObjectsEnabled')
 			&& $configuration->isNativeLazyObjectsEnabled();
 		if (!$isNative) {

@@ -35,7 +35,7 @@ class Member implements UserInterface, PasswordAuthenticatedUserInterface
 
 	public function getRoles(): array
 	{
-		return ['ROLE_ALLOWED_TO_SWITCH'];
+		return $this->counts->credits < 0 ? [] : ['ROLE_ALLOWED_TO_SWITCH'];
 	}
 
 	#[Deprecated]

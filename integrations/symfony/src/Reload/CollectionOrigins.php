@@ -1,0 +1,94 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Reload;
+
+use Closure;
+use Doctrine\ORM\AbstractQuery;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Internal\Hydration\ObjectHydrator;
+use Doctrine\ORM\PersistentCollection;
+use Symfony\Bridge\Doctrine\ContainerAwareEventManager;
+use WeakMap;
+
+/**
+ * Doctrine's event manager, which also notes the collections that a query or a filter may have filled only in part.
+ *
+ * A collection does not know how it was filled, and no event tells. A postLoad listener would cost time for each
+ * entity, and miss a fetch join that brings no new one. But a hydrator listens to onClear while it works, so it passes
+ * through here once for each query, when it has finished and still knows its collections.
+ *
+ * @internal
+ */
+final class CollectionOrigins extends ContainerAwareEventManager
+{
+	/** Enough to get past a hydrator's own frames, also those of a subclass. */
+	private const FRAMES = 10;
+
+	/** @var WeakMap<object, Origin>|null */
+	private ?WeakMap $origins = null;
+
+	private ?Closure $inspect = null;
+
+	/**
+	 * @param PersistentCollection<array-key, object> $items
+	 * @return Origin|null null if it was loaded in full
+	 */
+	public static function of(EntityManagerInterface $manager, PersistentCollection $items): ?Origin
+	{
+		$events = $manager->getEventManager();
+		return $events instanceof self ? $events->origins[$items] ?? null : Origin::unknown();
+	}
+
+	/**
+	 * @param string|array<string> $events
+	 * @param object|string $listener
+	 */
+	public function removeEventListener(mixed $events, mixed $listener): void
+	{
+		parent::removeEventListener($events, $listener);
+		if (!$listener instanceof ObjectHydrator) {
+			return;
+		}
+		$this->inspect ??= Closure::bind(self::inspector(), null, ObjectHydrator::class);
+		[$manager, $joined, $lazy] = ($this->inspect)($listener);
+		if ($joined !== []) {
+			$this->note($joined, Origin::of($manager, self::runningQuery()));
+		}
+		if ($lazy !== null && $manager->hasFilters()) {
+			$this->note([$lazy], Origin::of($manager, null));
+		}
+	}
+
+	/** Returns a function that reads a hydrator's private state. ORM 2 begins some of the names with an underscore. */
+	private static function inspector(): Closure
+	{
+		return static fn (mixed $hydrator): array => [
+			$hydrator->em ?? $hydrator->_em,
+			$hydrator->initializedCollections + ($hydrator->uninitializedCollections ?? []),
+			($hydrator->hints ?? $hydrator->_hints)['collection'] ?? null,
+		];
+	}
+
+	/** @return AbstractQuery|null null if Doctrine has joined an eager collection by itself */
+	private static function runningQuery(): ?AbstractQuery
+	{
+		$frames = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS, self::FRAMES);
+		foreach (array_slice(array_column($frames, 'object'), 1) as $caller) {
+			if (!$caller instanceof ObjectHydrator) {
+				return $caller instanceof AbstractQuery ? $caller : null;
+			}
+		}
+		return null;
+	}
+
+	/** @param array<object> $collections */
+	private function note(array $collections, Origin $origin): void
+	{
+		$this->origins ??= new WeakMap();
+		foreach ($collections as $items) {
+			$this->origins[$items] = $origin;
+		}
+	}
+}

@@ -1,0 +1,142 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Reload;
+
+use BackedEnum;
+use Closure;
+use Doctrine\ORM\EntityManagerInterface;
+use LogicException;
+use WeakMap;
+use WeakReference;
+
+/**
+ * The entities that a failed call has detached from their manager. A later callback must not change them, because its
+ * flush would ignore that change, and once() would record its ID all the same.
+ *
+ * @internal
+ */
+final class DiscardedEntities
+{
+	/** @var WeakMap<object, WeakReference<EntityManagerInterface>>|null an entry ends with its entity */
+	private static ?WeakMap $entities = null;
+
+	/**
+	 * Call it before a callback, because a failed flush detaches the entities before we learn of it.
+	 *
+	 * @param iterable<EntityManagerInterface> $managers
+	 * @return Closure(Closure(): void): void call it after a failure, with the function that clears or closes the
+	 *         managers. It keeps no entity alive
+	 */
+	public static function watch(iterable $managers): Closure
+	{
+		$loaded = new WeakMap();
+		self::collect($managers, $loaded);
+		return static function (Closure $discard) use ($managers, $loaded): void {
+			self::collect($managers, $loaded);
+			$discard();
+			self::$entities ??= new WeakMap();
+			foreach ($loaded as $entity => $manager) {
+				if ($manager->get()?->contains($entity) === false) {
+					self::$entities[$entity] = $manager;
+				}
+			}
+		};
+	}
+
+	/**
+	 * @template T
+	 * @param callable(): T $callback
+	 * @return T
+	 * @throws LogicException if the callback has changed a discarded entity, and nothing saves that change
+	 */
+	public static function guard(callable $callback): mixed
+	{
+		$watched = [];
+		foreach (self::$entities ?? [] as $entity => $reference) {
+			$manager = $reference->get();
+			if ($manager !== null && !$manager->contains($entity)) {
+				$watched[] = [$manager, new Snapshot($manager->getClassMetadata($entity::class), $entity)];
+			}
+		}
+		$result = $callback();
+		foreach ($watched as [$manager, $snapshot]) {
+			$fields = $snapshot->changedFields();
+			$isIgnored = $fields !== [] && !$manager->contains($snapshot->entity);
+			$lost = $isIgnored ? self::unsaved($manager, $snapshot, $fields) : [];
+			if ($lost !== []) {
+				throw new LogicException("The callback has changed {$snapshot->class->name}::\$$lost[0] in an entity "
+					. 'that an earlier failure has detached, so no flush would save that change. Load the entity '
+					. 'again with find() inside the callback.');
+			}
+		}
+		return $result;
+	}
+
+	/**
+	 * @param iterable<EntityManagerInterface> $managers
+	 * @param WeakMap<object, WeakReference<EntityManagerInterface>> $found
+	 */
+	private static function collect(iterable $managers, WeakMap $found): void
+	{
+		foreach ($managers as $manager) {
+			$reference = WeakReference::create($manager);
+			$unit = $manager->getUnitOfWork();
+			foreach ($unit->getIdentityMap() as $entities) {
+				foreach ($entities as $entity) {
+					// Leave out new entities, and proxies that a snapshot would load.
+					if ($unit->getOriginalEntityData($entity) !== []) {
+						$found[$entity] = $reference;
+					}
+				}
+			}
+		}
+	}
+
+	/**
+	 * A callback may keep an old object in step with a change that it has made properly, to the row itself or to the
+	 * entity that it has loaded again. That is no mistake, and a refusal could cost the record of a payment.
+	 *
+	 * @param list<string> $fields those that have changed
+	 * @return list<string>
+	 */
+	private static function unsaved(EntityManagerInterface $manager, Snapshot $old, array $fields): array
+	{
+		$class = $old->class;
+		$id = [];
+		foreach ($class->identifier as $field) {
+			$id[$field] = self::valueOf($manager, $old->entity, $field);
+		}
+		// Doctrine clears the generated ID of an entity that it has deleted.
+		if (in_array(null, $id, true)) {
+			return [];
+		}
+		$current = $manager->getUnitOfWork()->tryGetById($id, $class->rootEntityName);
+		$fields = array_diff($fields, $current === false ? [] : Unflushed::fieldsOf($manager, $current));
+		$table = Table::ofEntities($manager, $class);
+		$row = $fields === [] ? null : $table->read([$id])[0] ?? null;
+		$lost = [];
+		foreach ($fields as $field) {
+			// Without a column to compare, as for a collection, trust a callback that has loaded the entity again.
+			$isSaved = $row !== null && isset($table->columns[$field])
+				? $table->holds($row, $field, self::valueOf($manager, $old->entity, $field))
+				: $current !== false;
+			if (!$isSaved) {
+				$lost[] = $field;
+			}
+		}
+		return $lost;
+	}
+
+	/** Returns a field's value, or the ID of the entity that it refers to. */
+	private static function valueOf(EntityManagerInterface $manager, object $entity, string $field): mixed
+	{
+		$class = $manager->getClassMetadata($entity::class);
+		$value = $class->getFieldValue($entity, $field);
+		if (is_object($value) && $class->hasAssociation($field)) {
+			return self::valueOf($manager, $value, $manager->getClassMetadata($value::class)->identifier[0]);
+		}
+		return $value instanceof BackedEnum ? $value->value : $value;
+	}
+}

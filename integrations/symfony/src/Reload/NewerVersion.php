@@ -1,0 +1,100 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Reload;
+
+use Closure;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Mapping\ClassMetadata;
+use UnitEnum;
+
+/**
+ * An entity that has received the values of a newer version, and keeps its old version number. If the application
+ * assigns a value that the reload has already set, such as the status "paid", Doctrine sees no change and checks no
+ * version. This class tells whether a flush may be such a case.
+ *
+ * An entity that the work has left alone must not fail that flush, which may be the record of a payment.
+ *
+ * @internal
+ */
+final class NewerVersion
+{
+	private readonly mixed $version;
+
+	/** @var array<string, string> the reloaded strings, whose replacement by an equal string can be seen */
+	private array $strings = [];
+
+	/** Whether it has received a value such as a number or an enum case, whose assignment leaves no trace. */
+	private bool $hasUntracedValue = false;
+
+	/** @var list<Closure(): bool> for each handler or callback that names this entity, whether it is running */
+	private array $users = [];
+
+	/** @param ClassMetadata<object> $class */
+	public function __construct(public readonly ClassMetadata $class, public readonly object $entity)
+	{
+		$this->version = $class->getFieldValue($entity, (string) $class->versionField);
+	}
+
+	/** @param mixed $value as Doctrine has it in the original data */
+	public function noteReloaded(string $field, mixed $value): void
+	{
+		unset($this->strings[$field]);
+		$current = $this->class->getFieldValue($this->entity, $field);
+		if (is_string($value) && $current === $value && self::referencesTo($current) !== null) {
+			$this->strings[$field] = $current;
+		} elseif (!is_object($value) || $value instanceof UnitEnum || $this->class->hasAssociation($field)) {
+			// Doctrine itself takes any other new object for a change, such as an equal date.
+			$this->hasUntracedValue = true;
+		}
+	}
+
+	public function noteWork(EntityManagerInterface $manager, Subject $subject): void
+	{
+		$this->users = array_values(array_filter($this->users, static fn (Closure $isRunning): bool => $isRunning()));
+		$id = $manager->getUnitOfWork()->getEntityIdentifier($this->entity);
+		if ($this->hasUntracedValue && $subject->names($this->entity, $id)) {
+			$this->users[] = $subject->watchEnd();
+		}
+	}
+
+	public function isRefreshed(): bool
+	{
+		return $this->class->getFieldValue($this->entity, (string) $this->class->versionField) !== $this->version;
+	}
+
+	/** @param array<int, true>|null $linked the entities to which the flush adds a reference. null: it writes nothing */
+	public function mayHideConflict(?array $linked): bool
+	{
+		foreach ($this->strings as $field => $string) {
+			if (!$this->stillHolds($field, $string)) {
+				return true;
+			}
+		}
+		if (!$this->hasUntracedValue || $linked === null) {
+			return false;
+		}
+		return isset($linked[spl_object_id($this->entity)])
+			|| array_filter($this->users, static fn (Closure $isRunning): bool => $isRunning()) !== [];
+	}
+
+	/** PHP has no operator for the identity of strings. But if it is the same string, reading it adds a reference. */
+	private function stillHolds(string $field, string $string): bool
+	{
+		$before = self::referencesTo($string);
+		$current = $this->class->getFieldValue($this->entity, $field);
+		// Leave another value to Doctrine, which checks the version if it saves that value.
+		return $current !== $string || self::referencesTo($string) > $before;
+	}
+
+	/** @return int|null null if PHP does not count them, as for the empty string */
+	private static function referencesTo(string $string): ?int
+	{
+		ob_start();
+		debug_zval_dump($string);
+		return preg_match('/" refcount\((\d+)\)$/', substr((string) ob_get_clean(), -32), $match) === 1
+			? (int) $match[1]
+			: null;
+	}
+}

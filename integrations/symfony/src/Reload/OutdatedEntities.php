@@ -1,0 +1,223 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Reload;
+
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Event\OnClearEventArgs;
+use Doctrine\ORM\Event\OnFlushEventArgs;
+use Doctrine\ORM\Event\PreRemoveEventArgs;
+use Doctrine\ORM\Events;
+use Doctrine\ORM\OptimisticLockException;
+use Doctrine\ORM\UnitOfWork;
+use WeakMap;
+use WeakReference;
+
+/**
+ * Fails a flush that builds on an entity which the reload could not bring up to date, because its row is deleted, has
+ * a newer version, or differs from a readonly property.
+ *
+ * @internal
+ */
+final class OutdatedEntities
+{
+	/** @var WeakMap<EntityManagerInterface, WeakReference<self>>|null an entry ends with its manager */
+	private static ?WeakMap $listeners = null;
+
+	/** @var WeakReference<UnitOfWork>|null resetManager() keeps the manager's object, and replaces its unit of work */
+	private ?WeakReference $unit = null;
+
+	/** @var array<int, Snapshot> by object id, as are the next three */
+	private array $deleted = [];
+
+	/** @var array<int, true> the deleted entities that the application has removed since the last flush */
+	private array $removed = [];
+
+	/** @var array<int, NewerVersion> */
+	private array $versions = [];
+
+	/** @var array<int, array{object, array<string, true>}> each entity, with the fields that kept an old value */
+	private array $readonly = [];
+
+	private function __construct(private readonly EntityManagerInterface $manager)
+	{
+		// It is never removed, because Symfony's event manager crashes if a nested flush removes a listener.
+		$manager->getEventManager()->addEventListener([Events::preRemove, Events::onFlush, Events::onClear], $this);
+	}
+
+	public static function of(EntityManagerInterface $manager): self
+	{
+		$listener = self::existing($manager) ?? new self($manager);
+		self::$listeners ??= new WeakMap();
+		self::$listeners[$manager] = WeakReference::create($listener);
+		$listener->followReset();
+		return $listener;
+	}
+
+	/** Call it for each lock, because an entity may have been outdated since an earlier one. */
+	public static function noteWork(EntityManagerInterface $manager, Subject $subject): void
+	{
+		$listener = self::existing($manager);
+		$listener?->dropFinished();
+		foreach ($listener->versions ?? [] as $version) {
+			$version->noteWork($manager, $subject);
+		}
+	}
+
+	public function addDeleted(object $entity): void
+	{
+		$this->deleted[spl_object_id($entity)] = new Snapshot($this->manager->getClassMetadata($entity::class), $entity);
+	}
+
+	/** @param list<string> $fields those that have received the newer version's value */
+	public function addNewerVersion(object $entity, array $fields): void
+	{
+		$id = spl_object_id($entity);
+		if (!isset($this->versions[$id]) || $this->versions[$id]->isRefreshed()) {
+			$this->versions[$id] = new NewerVersion($this->manager->getClassMetadata($entity::class), $entity);
+		}
+		$original = $this->manager->getUnitOfWork()->getOriginalEntityData($entity);
+		foreach ($fields as $field) {
+			$this->versions[$id]->noteReloaded($field, $original[$field]);
+		}
+	}
+
+	public function addReadonly(object $entity, string $field): void
+	{
+		$this->readonly[spl_object_id($entity)] ??= [$entity, []];
+		$this->readonly[spl_object_id($entity)][1][$field] = true;
+	}
+
+	public function preRemove(PreRemoveEventArgs $event): void
+	{
+		if (isset($this->deleted[spl_object_id($event->getObject())])) {
+			$this->removed[spl_object_id($event->getObject())] = true;
+		}
+	}
+
+	public function onClear(OnClearEventArgs $event): void
+	{
+		if ($this->isOurs($event->getObjectManager())) {
+			$this->forgetAll();
+		}
+	}
+
+	public function onFlush(OnFlushEventArgs $event): void
+	{
+		if (!$this->isOurs($event->getObjectManager())) {
+			return;
+		}
+		$this->dropFinished();
+		[$entity, $reason] = $this->findDeleted() ?? $this->findNewerVersion() ?? $this->findReadonly() ?? [null, ''];
+		if ($entity !== null) {
+			$class = $this->manager->getClassMetadata($entity::class)->name;
+			// Doctrine already counts the changes as saved, so no second flush may follow.
+			$this->manager->close();
+			throw new OptimisticLockException("Nothing was flushed, because the row of a $class $reason", $entity);
+		}
+	}
+
+	private static function existing(EntityManagerInterface $manager): ?self
+	{
+		return (self::$listeners[$manager] ?? null)?->get();
+	}
+
+	/** The managers of one connection share their listeners. */
+	private function isOurs(EntityManagerInterface $manager): bool
+	{
+		return $manager->getUnitOfWork() === $this->manager->getUnitOfWork();
+	}
+
+	private function followReset(): void
+	{
+		if ($this->unit?->get() !== $this->manager->getUnitOfWork()) {
+			$this->unit = WeakReference::create($this->manager->getUnitOfWork());
+			$this->forgetAll();
+		}
+	}
+
+	private function forgetAll(): void
+	{
+		$this->deleted = $this->removed = $this->versions = $this->readonly = [];
+	}
+
+	private function dropFinished(): void
+	{
+		$this->followReset();
+		foreach ($this->versions as $id => $version) {
+			if ($version->isRefreshed() || !$this->manager->contains($version->entity)) {
+				unset($this->versions[$id]);
+			}
+		}
+	}
+
+	/** @return array{object, string}|null */
+	private function findDeleted(): ?array
+	{
+		$unit = $this->manager->getUnitOfWork();
+		// Removing a deleted row again is harmless on its own, but not if it redeems a voucher.
+		$writes = $unit->getScheduledEntityUpdates() !== [] || $unit->hasPendingInsertions();
+		foreach ($this->deleted as $id => $snapshot) {
+			$isRemoved = isset($this->removed[$id]);
+			if (!$isRemoved && $snapshot->changedFields() === []) {
+				continue;
+			}
+			unset($this->deleted[$id], $this->removed[$id]);
+			$entity = $snapshot->entity;
+			$isDetached = $unit->getEntityState($entity, UnitOfWork::STATE_DETACHED) === UnitOfWork::STATE_DETACHED;
+			if (!$isDetached && !$unit->isInIdentityMap($entity) && !$unit->isEntityScheduled($entity)) {
+				if ($writes || !$isRemoved) {
+					return [$entity, 'was deleted before the lock. Load the entity with find() inside the callback '
+						. 'or the handler, and check for null.'];
+				}
+			}
+		}
+		return null;
+	}
+
+	/** @return array{object, string}|null */
+	private function findNewerVersion(): ?array
+	{
+		$linked = $this->versions === [] ? null : $this->linkedEntities();
+		foreach ($this->versions as $version) {
+			if ($version->mayHideConflict($linked)) {
+				return [$version->entity, 'got a newer version before the lock. Call refresh() on the entity at the '
+					. 'start of the callback or the handler, and repeat your checks.'];
+			}
+		}
+		return null;
+	}
+
+	/** @return array{object, string}|null */
+	private function findReadonly(): ?array
+	{
+		foreach ($this->readonly as [$entity, $fields]) {
+			$changes = $this->manager->getUnitOfWork()->getEntityChangeSet($entity);
+			foreach (array_keys(array_intersect_key($fields, $changes)) as $field) {
+				return [$entity, "got another $field before the lock, and the reload cannot change a readonly "
+					. 'property. Load the entity inside the callback or the handler.'];
+			}
+		}
+		return null;
+	}
+
+	/** @return array<int, true>|null the entities to which the flush adds a reference. null if it writes nothing */
+	private function linkedEntities(): ?array
+	{
+		$unit = $this->manager->getUnitOfWork();
+		$written = $unit->getScheduledEntityInsertions() + $unit->getScheduledEntityUpdates();
+		if ($written === [] && $unit->getScheduledEntityDeletions() === []) {
+			return null;
+		}
+		$linked = [];
+		foreach ($written as $entity) {
+			foreach ($unit->getEntityChangeSet($entity) as $change) {
+				if (is_array($change) && is_object($change[1])) {
+					$linked[spl_object_id($change[1])] = true;
+				}
+			}
+		}
+		return $linked;
+	}
+}

@@ -1,0 +1,84 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Reload;
+
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\OptimisticLockException;
+use RedisLock\Symfony\Messenger\Connections;
+use RedisLock\Symfony\Writes\Databases;
+
+/**
+ * Keeps the entity managers of the fenced connections from saving outdated values, before and after a lock.
+ *
+ * @internal
+ */
+final class Reloader
+{
+	public function __construct(
+		private readonly Databases $databases,
+		private readonly Connections $connections,
+		private readonly ?SessionUser $sessionUser = null,
+	) {
+	}
+
+	/**
+	 * Call it once the message's claim applies.
+	 *
+	 * @throws OptimisticLockException if an entity cannot be brought up to date
+	 */
+	public function reload(object $message): void
+	{
+		$managers = $this->openManagers();
+		$checkUser = $this->sessionUser?->watchReload($managers);
+		$subject = new Subject($this->databases->names[0], $message);
+		$conflicts = [];
+		$conflicting = [];
+		try {
+			foreach ($managers as $manager) {
+				$found = (new IdentityMap($manager))->reload();
+				OutdatedEntities::noteWork($manager, $subject);
+				if ($found !== []) {
+					$conflicts = [...$conflicts, ...$found];
+					$conflicting[] = $manager;
+				}
+			}
+		} finally {
+			try {
+				// The reload may have changed the user before it failed.
+				$checkUser?->__invoke();
+			} finally {
+				array_map($this->close(...), $conflicting);
+			}
+		}
+		if ($conflicts !== []) {
+			throw new OptimisticLockException(implode(', ', $conflicts) . ' was changed before the lock, and its row '
+				. 'has changed too. Change the entity inside the callback or the handler.', null);
+		}
+	}
+
+	/** For a handler that has lost its lock, because its caller's next flush would save its changes without a fence. */
+	public function discardUnflushed(): void
+	{
+		foreach ($this->openManagers() as $manager) {
+			if (Unflushed::in([$manager]) !== []) {
+				$this->close($manager);
+			}
+		}
+	}
+
+	private function close(EntityManagerInterface $manager): void
+	{
+		DiscardedEntities::watch([$manager])($manager->close(...));
+		$this->connections->markStale();
+	}
+
+	/** @return list<EntityManagerInterface> */
+	private function openManagers(): array
+	{
+		$connections = array_map($this->databases->connection(...), $this->databases->names);
+		$managers = array_merge(...array_map($this->databases->managersOf(...), $connections));
+		return array_values(array_filter($managers, static fn (EntityManagerInterface $one): bool => $one->isOpen()));
+	}
+}
