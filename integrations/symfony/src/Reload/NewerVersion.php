@@ -7,6 +7,8 @@ namespace RedisLock\Symfony\Reload;
 use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Mapping\ClassMetadata;
+use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Symfony\Once\OnceCall;
 use UnitEnum;
 
 /**
@@ -28,7 +30,7 @@ final class NewerVersion
 	/** Whether it has received a value such as a number or an enum case, whose assignment leaves no trace. */
 	private bool $hasUntracedValue = false;
 
-	/** @var list<Closure(): bool> for each handler or callback that names this entity, whether it is running */
+	/** @var array<Closure(): ?Claim> for each handler or callback that names this entity, its claim while it runs */
 	private array $users = [];
 
 	/** @param ClassMetadata<object> $class */
@@ -52,10 +54,10 @@ final class NewerVersion
 
 	public function noteWork(EntityManagerInterface $manager, Subject $subject): void
 	{
-		$this->users = array_values(array_filter($this->users, static fn (Closure $isRunning): bool => $isRunning()));
+		$this->users = array_filter($this->users, static fn (Closure $claim): bool => $claim() !== null);
 		$id = $manager->getUnitOfWork()->getEntityIdentifier($this->entity);
 		if ($this->hasUntracedValue && $subject->names($this->entity, $id)) {
-			$this->users[] = $subject->watchEnd();
+			$this->users[] = $subject->watchClaim();
 		}
 	}
 
@@ -65,18 +67,22 @@ final class NewerVersion
 	}
 
 	/** @param array<int, true>|null $linked the entities to which the flush adds a reference. null: it writes nothing */
-	public function mayHideConflict(?array $linked): bool
+	public function mayHideConflict(?array $linked, bool $isInTransaction): bool
 	{
 		foreach ($this->strings as $field => $string) {
 			if (!$this->stillHolds($field, $string)) {
 				return true;
 			}
 		}
-		if (!$this->hasUntracedValue || $linked === null) {
-			return false;
+		foreach ($this->users as $user) {
+			$claim = $user();
+			// A refusal also rolls back what the work has written with SQL in the open transaction.
+			$hasSql = $isInTransaction && (OnceCall::haveCallbacksWritten() ?? $claim?->hasWritten);
+			if ($claim !== null && ($linked !== null || $hasSql)) {
+				return true;
+			}
 		}
-		return isset($linked[spl_object_id($this->entity)])
-			|| array_filter($this->users, static fn (Closure $isRunning): bool => $isRunning()) !== [];
+		return $this->hasUntracedValue && isset($linked[spl_object_id($this->entity)]);
 	}
 
 	/** PHP has no operator for the identity of strings. But if it is the same string, reading it adds a reference. */

@@ -46,7 +46,7 @@ final class Origin
 		foreach ($query->getParameters() as $parameter) {
 			$type = $parameter->typeWasSpecified() ? $parameter->getType() : null;
 			$value = $parameter->getValue();
-			if ($type === null && !$value instanceof ClassMetadata) {
+			if ($type === null && !is_scalar($value) && !$value instanceof ClassMetadata) {
 				// This replaces entities with their IDs.
 				$value = $query->processParameterValue($value);
 			}

@@ -181,7 +181,7 @@ final class OutdatedEntities
 	{
 		$linked = $this->versions === [] ? null : $this->linkedEntities();
 		foreach ($this->versions as $version) {
-			if ($version->mayHideConflict($linked)) {
+			if ($version->mayHideConflict($linked, $this->manager->getConnection()->isTransactionActive())) {
 				return [$version->entity, 'got a newer version before the lock. Call refresh() on the entity at the '
 					. 'start of the callback or the handler, and repeat your checks.'];
 			}

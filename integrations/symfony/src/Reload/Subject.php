@@ -8,6 +8,7 @@ use Closure;
 use RedisLock\Pdo\Writes\Claim;
 use RedisLock\Pdo\Writes\Scope;
 use ReflectionFunction;
+use Stringable;
 
 /**
  * What the work under a lock is about: the lock's name, and the values in its message or in its callback's closure.
@@ -37,12 +38,12 @@ final class Subject
 		return in_array($entity, $this->values, true) || array_filter($id, $isNamed) === $id;
 	}
 
-	/** @return Closure(): bool whether the work is still running. It does not keep the message alive */
-	public function watchEnd(): Closure
+	/** @return Closure(): ?Claim the work's claim, until that work has ended. It does not keep the message alive */
+	public function watchClaim(): Closure
 	{
 		$connection = $this->connection;
 		$claim = $this->claim;
-		return static fn (): bool => in_array($claim, Scope::claimsOn($connection), true);
+		return static fn (): ?Claim => in_array($claim, Scope::claimsOn($connection), true) ? $claim : null;
 	}
 
 	private function hasValue(mixed $id): bool
@@ -65,7 +66,7 @@ final class Subject
 
 	private static function text(mixed $id): string
 	{
-		return is_scalar($id) || $id instanceof \Stringable ? (string) $id : print_r($id, true);
+		return is_scalar($id) || $id instanceof Stringable ? (string) $id : print_r($id, true);
 	}
 
 	/** @return list<mixed> */

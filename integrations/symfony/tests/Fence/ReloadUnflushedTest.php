@@ -102,6 +102,22 @@ final class ReloadUnflushedTest extends FenceTestCase
 		));
 	}
 
+	public function testAListenerThatOverwritesAnUnflushedChangeIsAConflict(): void
+	{
+		$this->app->entities->getEventManager()->addEventListener('postLoad', new class {
+			public function postLoad(PostLoadEventArgs $event): void
+			{
+				if ($event->getObject() instanceof Book) {
+					$event->getObject()->summary = 'about ' . $event->getObject()->title;
+				}
+			}
+		});
+		$this->app->entities->find(Book::class, 1)->summary = 'mine';
+		$this->app->other->exec("UPDATE library_books SET title = 'new'");
+		$conflict = $this->failureOf(fn () => $this->app->handle(static fn () => null));
+		$this->assertStringContainsString('Book::$summary was changed before the lock', $conflict->getMessage());
+	}
+
 	private function addBook(): Book
 	{
 		$book = new Book();

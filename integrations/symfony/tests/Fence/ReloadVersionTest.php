@@ -53,6 +53,15 @@ final class ReloadVersionTest extends ShapesTestCase
 			: fn ($lock) => $lock->once('id', fn () => $this->pay($this->app->entities->find(Invoice::class, $id)))));
 	}
 
+	public function testAPayoutWithSqlIsRolledBackAndACheckInOnceSucceeds(): void
+	{
+		$this->start();
+		$invoice = $this->invoice();
+		$this->fenced(fn ($lock) => $lock->once('check', static fn () => $invoice->state === State::Paid));
+		$pay = fn () => [$invoice->state = State::Paid, $this->app->db->insert('notes', ['body' => 'payout'])];
+		$this->assertConflict(fn () => $this->fenced(static fn ($lock) => $lock->once('pay', $pay)));
+	}
+
 	public function testAnOuterLockAndAnEarlierReloadCountToo(): void
 	{
 		$this->start();
