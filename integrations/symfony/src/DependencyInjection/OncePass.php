@@ -7,6 +7,7 @@ use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Checkpoint\DbalMiddleware;
 use RedisLock\Symfony\Once;
 use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Symfony\Writes\FencedWrites;
 use Symfony\Component\DependencyInjection\Compiler\AnalyzeServiceReferencesPass;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
@@ -14,7 +15,8 @@ use Symfony\Component\DependencyInjection\Definition;
 
 /**
  * Gives the fence table and the DBAL middleware to an application that injects Once. That is only known after
- * autowiring, when Doctrine has already collected its middlewares, so this pass adds ours itself.
+ * autowiring, when Doctrine has already collected its middlewares, so this pass adds ours itself. With checkpoints
+ * turned off, the once() of a fenced message needs that middleware on the other connections too.
  *
  * @internal
  */
@@ -22,17 +24,22 @@ final class OncePass implements CompilerPassInterface
 {
 	public function process(ContainerBuilder $container): void
 	{
-		if (!$container->hasDefinition(Databases::class) || !self::isUsed($container)) {
+		if (!$container->hasDefinition(Databases::class)) {
 			return;
 		}
-		$databases = $container->getDefinition(Databases::class)->replaceArgument(2, true);
+		$databases = $container->getDefinition(Databases::class);
+		if (self::isUsed($container)) {
+			$databases->replaceArgument(2, true);
+		} elseif (!$container->hasDefinition(FencedWrites::class)) {
+			return;
+		}
 		foreach (array_keys((array) $container->getParameter('doctrine.connections')) as $name) {
 			$middleware = new Definition(DbalMiddleware::class, [new Definition(Checkpoints::class)]);
 			$isListed = in_array($name, $databases->getArgument(1), true);
 			if ($isListed) {
 				$middleware->addMethodCall('allowFencing', [$name, $databases->getArgument(4)]);
 			}
-			// On a connection that is not listed, the middleware only detects the writes that once() warns about.
+			// On a connection that is not listed, the middleware only detects the writes that once() refuses.
 			if (!$container->has($isListed ? "redislock.fenced_writes.$name" : DbalMiddleware::class)) {
 				$configuration = $container->findDefinition("doctrine.dbal.{$name}_connection.configuration");
 				$others = array_column($configuration->getMethodCalls(), 1, 0)['setMiddlewares'][0] ?? [];
