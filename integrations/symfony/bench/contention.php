@@ -96,8 +96,8 @@ final class SymfonyKernel extends Kernel
 		$container->extension('doctrine', ['dbal' => ['driver' => 'pdo_pgsql', 'server_version' => '15'] + database()]);
 		$container->extension('redislock', [
 			'dsn' => 'redislock://127.0.0.1:' . getenv('TEST_REDIS_PORT'),
-			'fence_connections' => ['default'],
-			'messenger' => ['grace' => null, 'wait' => form() === 'wait' ? 50 : 0, 'wake' => form() === 'wake'],
+			'fence_writes' => true,
+			'messenger' => ['wait' => form() === 'wait' ? 50 : 0, 'wake' => form() === 'wake'],
 		]);
 	}
 }

@@ -5,10 +5,10 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Symfony\Audit\Settings;
+use RedisLock\Symfony\Messenger\Locking\Readiness;
 use RedisLock\Symfony\Messenger\Requirements;
 use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Symfony\Writes\FencedWrites;
-use RedisLock\Symfony\Writes\Readiness;
 use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;

@@ -42,13 +42,12 @@ final class ReadinessTest extends FenceTestCase
 	{
 		$shop = $this->shop($driver, ['fenced' => true]);
 		$handle = fn () => $shop->handle($this->payAndRecord(...), new LockStamp('a'));
-		$handle();
 		$shop->dropTables('redislock_fences');
 		$run = fn () => $shop->service('fenced')->run('a', fn () => $this->payAndRecord($shop->db));
 		foreach ([$handle, $run, static fn () => $shop->db->transactional($handle)] as $way) {
 			$this->assertInstanceOf(CannotFenceException::class, $this->failureOf($way));
 		}
-		$this->assertSame([1, ['paid']], [$this->payments, $shop->notes()]);
+		$this->assertSame([0, []], [$this->payments, $shop->notes()]);
 	}
 
 	public function testARunningWorkerRequeuesAMessageThatFindsNoTable(): void

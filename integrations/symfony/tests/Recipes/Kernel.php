@@ -43,7 +43,7 @@ final class Kernel extends BaseKernel
 			'dbal' => ['url' => '%env(DATABASE_URL)%'],
 			'orm' => ['mappings' => ['App' => ['dir' => __DIR__ . '/Entity', 'prefix' => __NAMESPACE__ . '\Entity']]],
 		]);
-		$container->extension('redislock', ['dsn' => '%env(REDISLOCK_DSN)%', 'strict' => true, 'fence_writes' => true]);
+		$container->extension('redislock', ['dsn' => '%env(REDISLOCK_DSN)%']);
 		$container->services()->set('logger', Log::class)->set(Recipes::class)->autowire()->public();
 	}
 }

@@ -4,16 +4,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Transports;
 
+use LogicException;
 use PHPUnit\Framework\Attributes\Group;
-use RedisLock\Symfony\Checkpoint\Checkpoints;
-use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Symfony\Tests\Support\RabbitMq;
-use RuntimeException;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpStamp;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
-use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
-use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
 /** Each type of exchange has two queues. The worker reads one, and the other must get each message once. */
 #[Group('rabbitmq')]
@@ -62,29 +58,17 @@ final class RabbitMqTest extends TransportTestCase
 		$this->work('failed', fn (): bool => $this->app->notes() === ['a']);
 	}
 
-	public function testStrictFailsAMessageThatHasLostADeferredOneAndRefusesNoSend(): void
+	public function testAWorkerWaitsForTheLockIfItsSerializerCannotEncode(): void
 	{
-		// Without the bus's transaction, which would roll the ID back with the first attempt.
-		$strict = ['environment' => 'dev', 'redislock' => ['strict' => true]];
-		$this->start(more: $strict + ['middleware' => ['outer', 'inner']]);
-		$this->app->service('outer')->around = null;
-		$attempts = 0;
-		$toFanout = [new TransportNamesStamp('fanout'), ...$this->stamps()];
-		$handler = function ($db) use (&$attempts, $toFanout): void {
-			$lock = current($this->app->service(Checkpoints::class)->locks());
-			$lock->once('first', fn () => [
-				$this->app->dispatch(new Work(), ...$toFanout),
-				$this->app->dispatch(new Work(), new DispatchAfterCurrentBusStamp(), ...$toFanout),
-			]);
-			if ($attempts++ === 0) {
-				throw new RuntimeException('it fails');
-			}
-			$lock->once('second', fn () => $db->insert('notes', ['body' => 'second']));
+		$this->start();
+		$other = $this->hold('a');
+		$this->send('a', 'direct', 'plain', false, true);
+		$this->app->service('codec')->beforeEncode = static function () use ($other): never {
+			$other->release();
+			throw new LogicException('It only decodes.');
 		};
-		$this->app->dispatch(new Work($handler), Shop::stamp(), new TransportNamesStamp('direct'), ...$this->stamps());
-		$this->work('direct', fn (): bool => $this->failed() === 1);
-		$sent = self::connect('fanout', 'fanout-own')->countMessagesInQueues();
-		$this->assertSame([2, ['second'], 1], [$attempts, $this->app->notes(), $sent]);
+		$this->work('direct', fn (): bool => $this->app->notes() === ['a']);
+		$this->assertSame([0, 0], [$this->failed(), self::connect('direct', 'direct-own')->countMessagesInQueues()]);
 	}
 
 	protected static function names(): array
@@ -98,6 +82,7 @@ final class RabbitMqTest extends TransportTestCase
 		foreach (self::names() as $type) {
 			$transports[$type] = [
 				'dsn' => self::$broker->dsn,
+				'serializer' => 'codec',
 				'options' => self::options($type, "$type-own", "$type-other"),
 				'retry_strategy' => ['max_retries' => 1, 'delay' => 10, 'multiplier' => 1],
 			];

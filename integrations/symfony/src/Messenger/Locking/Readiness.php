@@ -2,13 +2,15 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Writes;
+namespace RedisLock\Symfony\Messenger\Locking;
 
 use Doctrine\DBAL\Driver\Exception as DriverException;
 use Doctrine\DBAL\Exception as DbalException;
 use LogicException;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Symfony\Audit\Settings;
+use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Symfony\Writes\DbalFence;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerStartedEvent;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
@@ -46,7 +48,7 @@ final class Readiness
 		}
 	}
 
-	/** Also covers synchronous messages, other tenants, and the stamps that the container cannot know. */
+	/** Also covers synchronous messages, a tenant's database, and the locks that the container cannot know. */
 	public function beforeLock(Envelope $envelope): void
 	{
 		$received = $envelope->last(ConsumedByWorkerStamp::class) === null ? [] : $envelope->all(ReceivedStamp::class);
@@ -71,11 +73,13 @@ final class Readiness
 	private function requireTable(string $name): void
 	{
 		$connection = $this->databases->connection($name);
-		// Do not connect again for handlers that never use the database.
-		if (!$connection->isConnected() && ($this->checked[$name] ?? null) === $connection->getParams()) {
+		if (($this->checked[$name] ?? null) === $connection->getParams()) {
 			return;
 		}
 		try {
+			// Ask now, because PDO forgets the server's version once a query has found the connection dead. DBAL could
+			// then not reconnect.
+			$connection->getDatabasePlatform();
 			DbalFence::of($this->databases->primary($name), $name)->assertTable();
 			$this->checked[$name] = $connection->getParams();
 		} catch (CannotFenceException | ValueError $cause) {

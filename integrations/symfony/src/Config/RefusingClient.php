@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Locks;
+namespace RedisLock\Symfony\Config;
 
 use Error;
 use RedisLock\LockProvider;
