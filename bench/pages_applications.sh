@@ -138,9 +138,6 @@ install_in_symfony() {
 	cat >config/packages/redislock.yaml <<'YAML'
 redislock:
     dsn: '%env(REDISLOCK_DSN)%'
-    strict: true
-    fence_writes: true
-    messenger: { grace: null, wake: true }
 framework:
     lock: redislock
 YAML

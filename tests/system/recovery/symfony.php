@@ -157,7 +157,6 @@ final class Kernel extends BaseKernel
 			'dsn' => $GLOBALS['argument']['dsn'],
 			'prefix' => $GLOBALS['argument']['prefix'],
 			'fence_writes' => true,
-			'messenger' => ['grace' => null, 'wake' => true],
 		]);
 		$container->services()->set('logger', NullLogger::class);
 		$container->services()->set(Handler::class)->autowire()->autoconfigure();

@@ -21,8 +21,8 @@ final class QuickStart
 			'FollowUpWithoutOnce' => ['Once::run("booking:$this->number", ' => '\DB::transaction('],
 		],
 		'symfony' => [
-			'NoLock' => ["#[Locked('customer:{customer}', fenceWrites: true)]" => ''] + self::SYMFONY_ONCE,
-			'NoFence' => ['fenceWrites: true' => 'fenceWrites: false'] + self::SYMFONY_ONCE,
+			'NoLock' => ["#[Locked('customer:{customer}')]" => ''] + self::SYMFONY_ONCE,
+			'NoFence' => ["{customer}')]" => "{customer}', fenceWrites: false)]"] + self::SYMFONY_ONCE,
 			'NoOnce' => ['$lock->once("invoice:$number", ' => '$this->entities->wrapInTransaction('],
 			'FollowUpOnlyIfNew' => [
 				'$lock->once(' => '$isNew = $lock->once(',

@@ -22,7 +22,7 @@ final class DbalKernel extends Kernel
 
 	public function __construct(private readonly string $folder)
 	{
-		parent::__construct('prod', false);
+		parent::__construct('test', false);
 	}
 
 	public function registerBundles(): iterable
@@ -50,7 +50,7 @@ final class DbalKernel extends Kernel
 			'messenger' => true,
 		]);
 		$container->extension('doctrine', ['dbal' => ['driver_class' => DbalDriver::class, 'charset' => 'utf8']]);
-		$container->extension('redislock', ['dsn' => 'in-memory', 'fence_connections' => ['default']]);
+		$container->extension('redislock', ['dsn' => 'in-memory', 'fence_writes' => true]);
 		$container->services()
 			->set('logger', NullLogger::class)
 			->alias('bus', 'messenger.default_bus')->public()

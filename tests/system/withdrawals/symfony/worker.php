@@ -83,8 +83,9 @@ final class BankKernel extends Kernel
 		if ($this->environment !== 'stock') {
 			$container->extension('redislock', [
 				'dsn' => '%env(REDISLOCK_DSN)%',
-				'fence_connections' => ['default'],
-				'messenger' => ['grace' => null, 'max_delay' => 1],
+				// A message is retried without end, so it needs no failure transport.
+				'fence_writes' => true,
+				'messenger' => ['max_delay' => 1],
 			]);
 		}
 		$container->services()->set(Handler::class)->autowire()->autoconfigure();

@@ -28,7 +28,11 @@ final class Kernel extends \Symfony\Component\HttpKernel\Kernel
 			$container->loadFromExtension('doctrine', ['dbal' => ['driver' => 'pdo_pgsql', 'host' => '%env(PGHOST)%',
 				'dbname' => '%env(PGDATABASE)%', 'user' => '%env(PGUSER)%', 'server_version' => '15']]);
 			$container->loadFromExtension('framework', ['secret' => 'test', 'messenger' => [
-				'transports' => ['async' => ['dsn' => 'doctrine://default', 'options' => ['use_notify' => false]]],
+				'failure_transport' => 'failed',
+				'transports' => [
+					'async' => ['dsn' => 'doctrine://default', 'options' => ['use_notify' => false]],
+					'failed' => ['dsn' => 'doctrine://default?queue_name=failed', 'options' => ['use_notify' => false]],
+				],
 				'routing' => [Work::class => 'async'],
 			]]);
 			$container->autowire(Handler::class)->addTag('messenger.message_handler');

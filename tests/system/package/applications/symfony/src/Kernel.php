@@ -18,7 +18,8 @@ final class Kernel extends \Symfony\Component\HttpKernel\Kernel
 	public function registerContainerConfiguration(LoaderInterface $loader): void
 	{
 		$loader->load(function (ContainerBuilder $container): void {
-			$container->loadFromExtension('redislock', ['dsn' => '%env(REDISLOCK_DSN)%']);
+			// The handler checks its fencing token itself.
+			$container->loadFromExtension('redislock', ['dsn' => '%env(REDISLOCK_DSN)%', 'fence_writes' => false]);
 			$container->loadFromExtension('doctrine', [
 				'dbal' => ['driver' => 'pdo_sqlite', 'path' => '%env(DB_DATABASE)%'],
 			]);
