@@ -67,7 +67,8 @@ final class OutdatedEntities
 
 	public function addDeleted(object $entity): void
 	{
-		$this->deleted[spl_object_id($entity)] = new Snapshot($this->manager->getClassMetadata($entity::class), $entity);
+		$class = $this->manager->getClassMetadata($entity::class);
+		$this->deleted[spl_object_id($entity)] = new Snapshot($class, $entity);
 	}
 
 	/** @param list<string> $fields those that have received the newer version's value */
@@ -139,7 +140,10 @@ final class OutdatedEntities
 
 	private function forgetAll(): void
 	{
-		$this->deleted = $this->removed = $this->versions = $this->readonly = [];
+		$this->deleted = [];
+		$this->removed = [];
+		$this->versions = [];
+		$this->readonly = [];
 	}
 
 	private function dropFinished(): void

@@ -9,6 +9,7 @@ use Doctrine\DBAL\Connection;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
+use Psr\Log\AbstractLogger;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Unfenced;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
@@ -101,6 +102,23 @@ final class OnceRefusalTest extends FenceTestCase
 			});
 		}));
 		$this->assertSame([[12, 0], ''], [$this->app->counters(), $this->warnings()]);
+	}
+
+	public function testALoggerMayWriteOnAnotherConnection(): void
+	{
+		$this->start('sqlite');
+		$logger = new class ($this->other()) extends AbstractLogger {
+			public function __construct(private Connection $db)
+			{
+			}
+
+			public function log($level, $message, array $context = []): void
+			{
+				$this->db->insert('audit', ['n' => 1]);
+			}
+		};
+		$this->app->handle(fn () => $this->step('id', fn () => [$this->add(1), $logger->info('paid')]));
+		$this->assertSame([[1, 0], 1], [$this->app->counters(), $this->other()->fetchOne('SELECT n FROM audit')]);
 	}
 
 	public function testALaterFlushDoesNotSaveTheRefusedChange(): void

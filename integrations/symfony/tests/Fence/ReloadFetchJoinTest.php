@@ -129,7 +129,9 @@ final class ReloadFetchJoinTest extends ShapesTestCase
 	{
 		$this->start();
 		$this->app->entities->getFilters()->enable('stock');
-		$basket = $isJoined ? $this->load('JOIN b.lines m WHERE b.id = 1') : $this->app->entities->find(Basket::class, 1);
+		$basket = $isJoined
+			? $this->load('JOIN b.lines m WHERE b.id = 1')
+			: $this->app->entities->find(Basket::class, 1);
 		$basket->lines->initialize();
 		$this->app->other->exec(self::NEW_LINES);
 		$this->assertMembers([11, 12, 14], $basket->lines);
