@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Reload;
 
+use ArrayObject;
 use BackedEnum;
 use Closure;
 use Doctrine\ORM\EntityManagerInterface;
@@ -21,6 +22,9 @@ final class DiscardedEntities
 {
 	/** @var WeakMap<object, WeakReference<EntityManagerInterface>>|null an entry ends with its entity */
 	private static ?WeakMap $entities = null;
+
+	/** @var array<int, ArrayObject<int, array{EntityManagerInterface, Snapshot}>> one for each running callback */
+	private static array $guards = [];
 
 	/**
 	 * Call it before a callback, because a failed flush detaches the entities before we learn of it.
@@ -40,6 +44,8 @@ final class DiscardedEntities
 			foreach ($loaded as $entity => $manager) {
 				if ($manager->get()?->contains($entity) === false) {
 					self::$entities[$entity] = $manager;
+					// An outer callback may catch the failure, and go on with the entities that it has loaded.
+					self::addTo(self::$guards, $entity, $manager->get());
 				}
 			}
 		};
@@ -53,14 +59,16 @@ final class DiscardedEntities
 	 */
 	public static function guard(callable $callback): mixed
 	{
-		$watched = [];
-		foreach (self::$entities ?? [] as $entity => $reference) {
-			$manager = $reference->get();
-			if ($manager !== null && !$manager->contains($entity)) {
-				$watched[] = [$manager, new Snapshot($manager->getClassMetadata($entity::class), $entity)];
-			}
+		$watched = new ArrayObject();
+		foreach (self::$entities ?? [] as $entity => $manager) {
+			self::addTo([$watched], $entity, $manager->get());
 		}
-		$result = $callback();
+		self::$guards[spl_object_id($watched)] = $watched;
+		try {
+			$result = $callback();
+		} finally {
+			unset(self::$guards[spl_object_id($watched)]);
+		}
 		foreach ($watched as [$manager, $snapshot]) {
 			$fields = $snapshot->changedFields();
 			$isIgnored = $fields !== [] && !$manager->contains($snapshot->entity);
@@ -72,6 +80,18 @@ final class DiscardedEntities
 			}
 		}
 		return $result;
+	}
+
+	/** @param array<ArrayObject<int, array{EntityManagerInterface, Snapshot}>> $guards */
+	private static function addTo(array $guards, object $entity, ?EntityManagerInterface $manager): void
+	{
+		if ($guards === [] || $manager === null || $manager->contains($entity)) {
+			return;
+		}
+		$snapshot = new Snapshot($manager->getClassMetadata($entity::class), $entity);
+		foreach ($guards as $watched) {
+			$watched[spl_object_id($entity)] = [$manager, $snapshot];
+		}
 	}
 
 	/**

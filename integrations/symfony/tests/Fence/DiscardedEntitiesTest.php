@@ -56,6 +56,20 @@ final class DiscardedEntitiesTest extends FenceTestCase
 		$this->assertSame([1, 0], $this->app->counters());
 	}
 
+	#[TestWith(['fenced'])]
+	#[TestWith(['once'])]
+	public function testAlsoIfTheFailedCallIsInsideTheCallback(string $inner): void
+	{
+		$problem = $this->failureOf(fn () => $this->call('fenced', function () use ($inner): void {
+			$old = $this->counter();
+			$this->failAndReset($inner);
+			$old->n--;
+			$this->counter(2)->n++;
+		}));
+		$this->assertStringContainsString('an earlier failure has detached', $problem->getMessage());
+		$this->assertSame([0, 0], $this->app->counters());
+	}
+
 	public function testAlsoIfAFailedFlushHasDetachedIt(): void
 	{
 		$old = $this->counter();
