@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Tests\Fence;
 
 use Closure;
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception\ConnectionLost;
 use Doctrine\DBAL\Exception\RetryableException;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
@@ -79,6 +80,24 @@ final class OldSnapshotTest extends FenceTestCase
 		$this->app->db->executeStatement('SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED');
 		$this->app->db->transactional(fn ($db) => [$db->fetchOne(self::READ), $this->holder()(), $this->add()]);
 		$this->assertSame([45, 0], $this->app->counters());
+	}
+
+	public function testATransactionThatDbalDoesNotCount(): void
+	{
+		$this->app->db->executeStatement('START TRANSACTION WITH CONSISTENT SNAPSHOT');
+		$this->holder()();
+		$this->assertInstanceOf(RetryableException::class, $this->failureOf($this->add(...)));
+		$this->app->db->executeStatement('ROLLBACK');
+	}
+
+	public function testALostConnectionIsLeftToDbal(): void
+	{
+		$this->add();
+		$this->app->db->executeStatement('START TRANSACTION');
+		$this->app->other->exec('KILL ' . $this->app->db->fetchOne('SELECT CONNECTION_ID()'));
+		$this->assertInstanceOf(ConnectionLost::class, $this->failureOf($this->add(...))->getPrevious());
+		$this->add();
+		$this->assertSame([2, 0], $this->app->counters());
 	}
 
 	private function assertRefusedForItsSnapshot(): void
