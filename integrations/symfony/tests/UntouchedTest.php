@@ -50,7 +50,8 @@ final class UntouchedTest extends TestCase
 
 	public function testInjectedServicesKeepTheirTypes(): void
 	{
-		[$alone, $on, $off] = array_map(self::services(...), [null, [], ['fence_writes' => false, 'messenger' => self::OFF]]);
+		$nothing = ['fence_writes' => false, 'messenger' => self::OFF];
+		[$alone, $on, $off] = array_map(self::services(...), [null, [], $nothing]);
 		foreach (self::SERVICES as $id) {
 			$this->assertInstanceOf($alone[$id]::class, $on[$id], $id);
 			$this->assertSame($alone[$id]::class, $off[$id]::class, $id);

@@ -25,8 +25,6 @@ final class DefaultFencingPass implements CompilerPassInterface
 	/** This parameter exists if fence_writes is not set. It says whether the application has set fence_connections. */
 	private const APPLIES = '.redislock.fences_by_default';
 
-	private const FAILURE_LISTENER = 'messenger.failure.send_failed_message_to_failure_transport_listener';
-
 	/**
 	 * @param array<string, mixed> $config
 	 * @return array<string, mixed> the configuration for FencedWritesPass
@@ -51,7 +49,7 @@ final class DefaultFencingPass implements CompilerPassInterface
 			return;
 		}
 		$container->getDefinition(Requirements::class)->setArgument('$fenceWrites', true);
-		$unprotected = Settings::define($container, 'unprotected', self::withoutFailureTransport($container));
+		$unprotected = Settings::define($container, 'unprotected', Transports::withoutFailureTransport($container));
 		$container->register(Readiness::class, Readiness::class)
 			->setArguments([new Reference(Databases::class), $unprotected, false])
 			->addTag('kernel.event_listener', ['event' => WorkerStartedEvent::class, 'method' => 'onStart']);
@@ -71,15 +69,5 @@ final class DefaultFencingPass implements CompilerPassInterface
 		if ($container->hasDefinition(Readiness::class)) {
 			$container->getDefinition(Readiness::class)->replaceArgument(2, true);
 		}
-	}
-
-	/** @return array<string, mixed> the DSN of each transport that deletes a failed message, by name */
-	private static function withoutFailureTransport(ContainerBuilder $container): array
-	{
-		$locator = $container->has(self::FAILURE_LISTENER)
-			? $container->findDefinition(self::FAILURE_LISTENER)->getArguments()[0] ?? null
-			: null;
-		$protected = $locator instanceof Reference ? $container->findDefinition("$locator")->getArgument(0) : [];
-		return array_diff_key(AuditPass::transports($container), $protected);
 	}
 }
