@@ -14,6 +14,9 @@ use RedisLock\Symfony\Tests\Fence\Shapes\Basket;
 use RedisLock\Symfony\Tests\Fence\Shapes\Line;
 use RedisLock\Symfony\Tests\Fence\Shapes\ShapesTestCase;
 use RedisLock\Symfony\Tests\Fence\Shapes\Tag;
+use ReflectionProperty;
+use Symfony\Bridge\Doctrine\ContainerAwareEventManager;
+use Symfony\Component\DependencyInjection\ServiceLocator;
 use WeakReference;
 
 /** The reload never adds a member that a query has excluded. The lines 11 and 12 are unbilled, and 13 is billed. */
@@ -149,6 +152,14 @@ final class ReloadFetchJoinTest extends ShapesTestCase
 		$this->app->entities->clear();
 		gc_collect_cycles();
 		$this->assertNull($basket->get());
+	}
+
+	/** Symfony creates every listener together with an event manager whose class it does not know. */
+	public function testDoctrinesListenersStayLazy(): void
+	{
+		$events = $this->shop('sqlite')->entities->getEventManager();
+		$listeners = (new ReflectionProperty(ContainerAwareEventManager::class, 'container'))->getValue($events);
+		$this->assertInstanceOf(ServiceLocator::class, $listeners);
 	}
 
 	private function start(string $driver = 'sqlite'): void
