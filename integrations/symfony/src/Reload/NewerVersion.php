@@ -55,8 +55,7 @@ final class NewerVersion
 	public function noteWork(EntityManagerInterface $manager, Subject $subject): void
 	{
 		$this->users = array_filter($this->users, static fn (Closure $claim): bool => $claim() !== null);
-		$id = $manager->getUnitOfWork()->getEntityIdentifier($this->entity);
-		if ($this->hasUntracedValue && $subject->names($this->entity, $id)) {
+		if ($this->hasUntracedValue && $subject->names($this->entity, $this->keys($manager))) {
 			$this->users[] = $subject->watchClaim();
 		}
 	}
@@ -83,6 +82,24 @@ final class NewerVersion
 			}
 		}
 		return $this->hasUntracedValue && isset($linked[spl_object_id($this->entity)]);
+	}
+
+	/** @return list<array<mixed>> the entity's ID, and each unique value by which the work could also find it */
+	private function keys(EntityManagerInterface $manager): array
+	{
+		$keys = [$manager->getUnitOfWork()->getEntityIdentifier($this->entity)];
+		$constraints = $this->class->table['uniqueConstraints'] ?? [];
+		foreach ($this->class->fieldMappings as $field => $mapping) {
+			$mapping = (array) $mapping;
+			$isUnique = !empty($mapping['unique'])
+				|| in_array([$field], array_column($constraints, 'fields'), true)
+				|| in_array([$mapping['columnName']], array_column($constraints, 'columns'), true);
+			$value = $isUnique ? $this->class->getFieldValue($this->entity, $field) : null;
+			if ($value !== null && $value !== '') {
+				$keys[] = [$value];
+			}
+		}
+		return $keys;
 	}
 
 	/** PHP has no operator for the identity of strings. But if it is the same string, reading it adds a reference. */

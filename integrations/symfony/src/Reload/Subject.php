@@ -30,12 +30,17 @@ final class Subject
 		$this->claim = array_reverse(Scope::claimsOn($connection))[0] ?? null;
 	}
 
-	/** @param array<mixed> $id the entity's */
-	public function names(object $entity, array $id): bool
+	/** @param list<array<mixed>> $keys the parts of each key that identifies the entity */
+	public function names(object $entity, array $keys): bool
 	{
 		$this->values ??= self::valuesIn(get_mangled_object_vars($this->message), self::DEPTH);
 		$isNamed = fn (mixed $part): bool => $this->hasValue($part) || $this->hasWord($part);
-		return in_array($entity, $this->values, true) || array_filter($id, $isNamed) === $id;
+		foreach ($keys as $key) {
+			if (array_filter($key, $isNamed) === $key) {
+				return true;
+			}
+		}
+		return in_array($entity, $this->values, true);
 	}
 
 	/** @return Closure(): ?Claim the work's claim, until that work has ended. It does not keep the message alive */

@@ -84,6 +84,18 @@ final class ReloadVersionTest extends ShapesTestCase
 		$this->assertSame([], $this->app->column('SELECT id FROM shape_instalments'));
 	}
 
+	public function testNorCanAHandlerWhoseLockHasAUniqueValueOfTheEntity(): void
+	{
+		$this->app = $this->shapes();
+		self::fill($this->app);
+		$this->app->other->exec("UPDATE shape_contracts SET fee = 0, version = 2, reference = 'C-X'");
+		$this->assertConflict(fn () => $this->app->handle(function ($db, $entities): void {
+			$entities->getRepository(Contract::class)->findOneBy(['reference' => 'C-X'])->fee = 0;
+			$this->note('refund');
+			$entities->flush();
+		}, Shop::stamp('contract:C-X')));
+	}
+
 	#[DataProviderExternal(Shop::class, 'drivers')]
 	public function testAnAssignedTextIsNoticedUnderAnyLockAndAReadIsNot(string $driver): void
 	{

@@ -15,6 +15,9 @@ class Contract
 	#[ORM\Column]
 	public int $fee = 1;
 
+	#[ORM\Column(length: 20, unique: true, nullable: true)]
+	public ?string $reference = null;
+
 	public function __construct(
 		#[ORM\Id, ORM\Column] public int $id,
 		#[ORM\ManyToOne(inversedBy: 'contracts')] public Basket $basket,
