@@ -40,10 +40,10 @@ final class DiscardedEntities
 		return static function (Closure $discard) use ($managers, $loaded): void {
 			self::collect($managers, $loaded);
 			$discard();
-			self::$entities ??= new WeakMap();
+			$discarded = self::$entities ??= new WeakMap();
 			foreach ($loaded as $entity => $manager) {
 				if ($manager->get()?->contains($entity) === false) {
-					self::$entities[$entity] = $manager;
+					$discarded[$entity] = $manager;
 					// An outer callback may catch the failure, and go on with the entities that it has loaded.
 					self::addTo(self::$guards, $entity, $manager->get());
 				}
