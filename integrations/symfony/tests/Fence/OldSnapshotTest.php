@@ -100,6 +100,22 @@ final class OldSnapshotTest extends FenceTestCase
 		$this->assertSame([2, 0], $this->app->counters());
 	}
 
+	public function testACommitDoesNotWaitForAnotherConnectionOfItsHolder(): void
+	{
+		$claims = [new Claim('a', time() * 1_000_000)];
+		$pdo = $this->app->db->getNativeConnection();
+		$open = new FenceTable($pdo, FenceGuard::DEFAULT_TABLE, 'create it');
+		$second = new FenceTable($this->app->other, FenceGuard::DEFAULT_TABLE, 'create it');
+		$this->app->other->exec('SET innodb_lock_wait_timeout = 1');
+		$second->claim($claims, thenBegin: false);
+		$open->claim($claims, thenBegin: true);
+		// As Laravel checks before its listeners for TransactionCommitting, which may write on the second connection.
+		$open->checkBeforeCommit($claims, isLast: false);
+		$second->autocommit($claims, fn () => $this->app->other->exec(self::DEPOSIT));
+		$open->commit($claims, []);
+		$this->assertSame([10, 0], $this->app->counters());
+	}
+
 	private function assertRefusedForItsSnapshot(): void
 	{
 		// A second attempt in the same transaction must not pass either.
