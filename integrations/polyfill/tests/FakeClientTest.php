@@ -120,7 +120,8 @@ final class FakeClientTest extends TestCase
 		$this->assertNull($two->acquire());
 		$this->assertNull($two->acquire(0.01));
 		$this->assertNull($two->fence());
-		$this->assertGreaterThan(0, $client->lock('b')->acquire());
+		$other = $client->lock('b');
+		$this->assertGreaterThan(0, $other->acquire());
 		$this->assertTrue($one->release());
 		$this->assertFalse($one->release());
 		$this->assertSame([false, $first, null], [$one->isHeld(), $one->fence(), $one->token()]);
