@@ -13,8 +13,11 @@ enum CallEffect
 {
 	case Reads;
 
+	/** It reads a view whose definition is hidden. Hardly any view writes, so it must still work as a read does. */
+	case HiddenView;
+
 	case Writes;
 
-	/** They may write, and a check afterwards could be too late, or could look at another schema's fence table. */
+	/** They may write, and a check afterwards could be too late, could fail, or could look at another fence table. */
 	case WritesAfterCheck;
 }

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Writes;
 
+use RedisLock\Pdo\Dialect\Sql;
 use RedisLock\Pdo\Dialect\Syntax;
 use WeakReference;
 
@@ -16,6 +17,9 @@ final class StatementReader
 {
 	private const TEXTS_TO_KEEP = 400;
 
+	/** MySQL applies it to the next transaction only, which a query of ours would be. */
+	private const SETS_NEXT_TRANSACTION = '/^set\s+transaction\b/';
+
 	private readonly StoredFunctions $functions;
 
 	/** MySQL's settings, or null if they may have changed since we asked. */
@@ -26,6 +30,12 @@ final class StatementReader
 
 	/** @var array<string, true> the hashes of the queries whose rows the framework has been told to buffer */
 	private array $buffered = [];
+
+	/** The last statement, if it is MySQL's SET TRANSACTION. */
+	private ?string $setTransaction = null;
+
+	/** Whether a statement may have made PostgreSQL's session read-only. */
+	private bool $mayBeReadOnly = false;
 
 	public function __construct(private readonly RawConnection $raw, private readonly TransactionStatus $status)
 	{
@@ -50,31 +60,40 @@ final class StatementReader
 	/** Turns a read into a write if it calls a stored function that may write. */
 	public function withCalls(Statement $statement, bool $hasResult): Statement
 	{
-		if ($statement->kind === StatementKind::Begin) {
+		if ($statement->kind === StatementKind::Begin || $statement->matches(self::SETS_NEXT_TRANSACTION)) {
 			$this->beforeBegin();
 		}
 		$names = $statement->names();
-		if ($names === null) {
+		if ($names === null || $statement->beginsReadOnly()) {
 			return $statement;
 		}
 		$effect = $this->functions->knownEffect($names) ?? $this->ask($statement, $names);
 		if ($effect === CallEffect::Reads) {
 			return $statement;
 		}
-		if ($this->status->isOpen()) {
+		$isOpen = $this->status->isOpen();
+		$mayAsk = $isOpen ? !$statement->precedesQuery() : $this->mayBeReadOnly && !$statement->isScript();
+		if ($mayAsk && $this->raw->cannotLock()) {
 			// A transaction that cannot write cannot lock the fence row either.
-			return !$statement->precedesQuery() && $this->raw->cannotLock() ? $statement : $statement->calling($effect);
+			return $statement;
 		}
-		if ($hasResult && $this->raw->mayStream && !isset($this->buffered[self::key($statement)])) {
-			// Our COMMIT could discard its rows, so it can only be checked beforehand.
+		if ($isOpen) {
+			return $statement->calling($effect);
+		}
+		$isMySql = $this->raw->driver === 'mysql';
+		$leavesRows = $isMySql ? $statement->isScript() : $this->raw->mayStream && !$this->isBuffered($statement);
+		if ($effect === CallEffect::HiddenView || ($hasResult && $leavesRows)) {
+			// Its rows have to stay on the connection, where they rule out our COMMIT. So it is checked beforehand.
 			return $statement->calling($effect, StatementKind::Other);
 		}
-		return $statement->calling($effect);
+		// On MySQL, a check after the query would replace its FOUND_ROWS().
+		return $statement->calling($isMySql ? CallEffect::WritesAfterCheck : $effect);
 	}
 
 	/** Asks now for what cannot be asked in the transaction. */
 	public function beforeBegin(?Scope $scope = null): void
 	{
+		$this->setTransaction = null;
 		if ($this->searchTakesSnapshot() && !$this->status->isOpen()) {
 			$this->enter($scope ?? $this->scope?->get());
 			$this->functions->loadViews();
@@ -117,8 +136,13 @@ final class StatementReader
 	/** Call this after each statement that was read, even if it has failed. */
 	public function ran(Statement $statement, bool $hasFailed): void
 	{
+		$this->setTransaction = null;
 		if ($statement->kind === StatementKind::Other || $statement->matches('/^set\b/')) {
 			$this->syntax = null;
+			$this->mayBeReadOnly = $this->mayBeReadOnly || $statement->matches('/^set\b.*read[\s_]+only\b/s');
+			if (!$hasFailed && !$statement->isScript() && $statement->matches(self::SETS_NEXT_TRANSACTION)) {
+				$this->setTransaction = $this->searchTakesSnapshot() ? $statement->text->sql : null;
+			}
 		}
 		// A query that has failed may have called a function that a migration is about to create.
 		if ($statement->mayDefineCode() || $statement->changesSchema() || ($hasFailed && $statement->names()?->calls)) {
@@ -134,14 +158,17 @@ final class StatementReader
 		}
 		if ($statement->precedesQuery() && $this->status->isOpen()) {
 			// Our query would take the snapshot too early.
-			$isHarmless = $names->calls === [] || $statement->matches('/\bread[\s_]+only\b/');
-			return $isHarmless ? CallEffect::Reads : CallEffect::Writes;
+			return $names->calls === [] ? CallEffect::Reads : CallEffect::Writes;
 		}
 		if ($this->searchTakesSnapshot() && $this->status->isOpen()) {
 			// A needless check travels with the COMMIT, whereas an early snapshot would give the job outdated rows.
 			return CallEffect::Writes;
 		}
-		return $this->functions->effect($names);
+		$effect = $this->functions->effect($names);
+		if ($this->setTransaction !== null) {
+			Sql::run($this->raw->pdo(), $this->setTransaction);
+		}
+		return $effect;
 	}
 
 	/** MySQL keeps its catalogue in InnoDB, and MariaDB does not. */
@@ -156,6 +183,7 @@ final class StatementReader
 		if ($scope === null || $scope !== $this->scope?->get()) {
 			$this->scope = $scope === null ? null : WeakReference::create($scope);
 			$this->syntax = null;
+			$this->setTransaction = null;
 			$this->functions->nextJob();
 		}
 	}

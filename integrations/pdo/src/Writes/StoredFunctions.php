@@ -16,16 +16,18 @@ final class StoredFunctions
 	/** It must stand on one line, because a comment can end with "for". */
 	private const NOT_LOCKING_CLAUSE = '(?<![\w$@.\x80-\xff])for +(no +key +)?update\b(*SKIP)(*FAIL)';
 
+	private const HINDERS_CHECK_ON_POSTGRESQL = '/search_path|\bset\s+schema\b|\btransaction[\s_]+read[\s_]+only\b/i';
+
 	/**
 	 * These are searched in a function's comments and literals too. A literal may be run, and MySQL shows the code
-	 * without the escapes of its literals.
+	 * without the escapes of its literals. Only RETURNING tells PL/pgSQL's cursor FOR UPDATE from a locking clause.
 	 */
 	private const WRITES = [
 		'mysql' => '/' . self::NOT_LOCKING_CLAUSE
 			. '|(?<![a-z_])((insert|replace)(?!\s*\()|update|delete|call|outfile|dumpfile|set\s+statement)\b/i',
 		'pgsql' => '/' . self::NOT_LOCKING_CLAUSE
 			. '|\b(insert|update|delete|merge|truncate|copy|execute|call|notify|create|alter|drop|refresh|grant|revoke'
-			. '|reassign|comment\s+on|security\s+label|import\s+foreign)\b/i',
+			. '|reassign|returning|comment\s+on|security\s+label|import\s+foreign)\b/i',
 	];
 
 	/** Another session can create a view, or a function with the name of a built-in one. */
@@ -41,6 +43,8 @@ final class StoredFunctions
 
 	/** @var array<string, CallEffect> by the names in a query. It lasts for one job, because code can be replaced */
 	private array $effects = [];
+
+	private ?bool $isReadable = null;
 
 	private int $expiresAt = 0;
 
@@ -58,6 +62,7 @@ final class StoredFunctions
 
 	public function forget(): void
 	{
+		$this->isReadable = null;
 		$this->views = null;
 		$this->plain = [];
 		$this->effects = [];
@@ -97,7 +102,12 @@ final class StoredFunctions
 	 */
 	private function follow(array $functions, array $views): CallEffect
 	{
+		if (!$this->isReadable()) {
+			return CallEffect::Writes;
+		}
 		$writes = false;
+		$hasFunction = false;
+		$hasHiddenView = false;
 		$needsCheckFirst = false;
 		$askedFunctions = [];
 		$askedViews = [];
@@ -114,12 +124,14 @@ final class StoredFunctions
 			$this->loadViews();
 			$functions = [];
 			$views = [];
-			foreach ($rows as [$mayWrite, $code]) {
+			foreach ($rows as [$code, $mayWrite, $isView]) {
+				$hasFunction = $hasFunction || !$isView;
+				$hasHiddenView = $hasHiddenView || ($isView && $code === '');
 				$names = QueryNames::inCode($code, $this->raw->driver);
 				$writes = $writes || $names->hasEscapedName
 					|| ($mayWrite && ($code === '' || preg_match(self::WRITES[$this->raw->driver], $code) !== 0));
 				$needsCheckFirst = $needsCheckFirst
-					|| ($this->raw->driver === 'pgsql' && preg_match('/search_path|\bset\s+schema\b/i', $code) === 1);
+					|| ($this->raw->driver === 'pgsql' && preg_match(self::HINDERS_CHECK_ON_POSTGRESQL, $code) === 1);
 				[$called, $read] = $this->candidates($names);
 				$functions = [...$functions, ...$called];
 				$views = [...$views, ...$read];
@@ -127,8 +139,14 @@ final class StoredFunctions
 			$functions = array_values(array_diff(array_unique($functions), $askedFunctions));
 			$views = array_values(array_diff(array_unique($views), $askedViews));
 		}
+		if (!$hasFunction && !$hasHiddenView && !$writes) {
+			// Spare the next jobs this search, which reads the view of every tenant that has one with such a name.
+			$this->plain += array_fill_keys($askedFunctions, true);
+			$others = static fn (array $spellings): array => array_values(array_diff($spellings, $askedViews));
+			$this->views = $askedViews === [] ? $this->views : array_map($others, $this->views ?? []);
+		}
 		return match (true) {
-			!$writes => CallEffect::Reads,
+			!$writes => $hasHiddenView ? CallEffect::HiddenView : CallEffect::Reads,
 			$needsCheckFirst => CallEffect::WritesAfterCheck,
 			default => CallEffect::Writes,
 		};
@@ -147,10 +165,15 @@ final class StoredFunctions
 	{
 		if ($this->views === null) {
 			$views = [];
-			foreach (Catalogue::views($this->raw->pdo()) as $view) {
+			foreach ($this->isReadable() ? Catalogue::views($this->raw->pdo()) : [] as $view) {
 				$views[strtolower($view)][] = $view;
 			}
 			$this->views = $views;
 		}
+	}
+
+	private function isReadable(): bool
+	{
+		return $this->isReadable ??= Catalogue::isReadable($this->raw->pdo());
 	}
 }

@@ -39,9 +39,9 @@ final class Server
 	}
 
 	/** @param array<int, mixed> $attributes */
-	public function connect(array $attributes = []): PDO
+	public function connect(array $attributes = [], ?string $user = null): PDO
 	{
-		$pdo = new PDO($this->dsn, null, null, $attributes + [PDO::ATTR_ERRMODE => PDO::ERRMODE_EXCEPTION]);
+		$pdo = new PDO($this->dsn, $user, null, $attributes + [PDO::ATTR_ERRMODE => PDO::ERRMODE_EXCEPTION]);
 		// Long enough for everything that is meant to wait, short enough for a test that hangs.
 		$pdo->exec(match ($this->driver) {
 			'pgsql' => "SET lock_timeout = '20s'",

@@ -1,0 +1,123 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use RedisLock\Pdo\Tests\Support\StoryTestCase;
+
+/** The search for functions that write finds rare calls too, and does not disturb a job that only reads. */
+final class FunctionSearchTest extends StoryTestCase
+{
+	private const RESTRICTED = 'connect: as a user without rights to any code';
+
+	protected static function stories(): iterable
+	{
+		yield from self::onPostgreSql();
+		yield from self::onMySql();
+	}
+
+	private static function onPostgreSql(): iterable
+	{
+		$create = static fn (string $head, string $body): string =>
+			"other: CREATE FUNCTION east.$head RETURNS INT LANGUAGE plpgsql AS \$\$ $body RETURN 7; END \$\$";
+		$start = [
+			'pgsql', 'create the schema east', $create('bump()', 'BEGIN WRITE;'),
+			$create('maybe()', 'BEGIN IF FALSE THEN WRITE; END IF;'),
+		];
+		$calls = [
+			'in a cursor' => [
+				$create('f()', 'DECLARE c REFCURSOR; BEGIN OPEN c FOR WRITE RETURNING 1; MOVE c;'), 'f()',
+			],
+			'that creates a table with INTO' => [
+				"other: CREATE FUNCTION east.f() RETURNS VOID LANGUAGE sql AS 'SELECT 1 INTO east.made'", 'f()',
+			],
+			'for any row' => [$create('f(r RECORD)', 'BEGIN WRITE;'), 'w.f FROM public.writes w'],
+			'that is spelled like a field' => [$create('f(a INT)', 'BEGIN WRITE;'), '(1).f'],
+			'behind a stable column' => [
+				"other: CREATE TABLE east.one AS SELECT 1 AS id;
+					CREATE FUNCTION east.f(east.one) RETURNS INT STABLE LANGUAGE sql AS 'SELECT east.bump()'",
+				'one.f FROM one',
+			],
+			'behind standard SQL' => ['other: CREATE FUNCTION east.f() RETURNS INT RETURN east.bump()', 'f()'],
+			'behind a default' => ['other: CREATE FUNCTION east.f(a INT = east.bump()) RETURNS INT RETURN 1', 'f()'],
+			'that is built in, behind a view' => [
+				"other: CREATE SEQUENCE east.s; CREATE VIEW east.v AS SELECT setval('east.s', 9)", '* FROM v',
+			],
+		];
+		foreach ($calls as $title => [$definition, $call]) {
+			yield "a stale job cannot write with a function $title" => [
+				...$start, $definition, 'SWITCH', 'read', 'successor in east', "query: SELECT $call => rejected",
+				'committed => 0',
+			];
+		}
+		yield "the search does not wait for another tenant's migration" => [
+			...$start, 'other: CREATE TABLE east.one (id INT); CREATE VIEW east.writes AS SELECT * FROM east.one;
+				CREATE FUNCTION east.abs() RETURNS BIGINT RETURN (SELECT count(*) FROM east.one)',
+			'other: BEGIN; LOCK TABLE east.one', 'query: SELECT abs(value) FROM writes => 0', 'other: ROLLBACK',
+		];
+		yield 'a random value is no write' => [
+			...$start, 'other: CREATE EXTENSION "uuid-ossp" SCHEMA east; CREATE EXTENSION pgcrypto SCHEMA east',
+			'read', 'successor', "query: SELECT length(east.uuid_generate_v4() || east.gen_salt('des')) => 38",
+		];
+		yield 'a user who cannot read the catalogue works, and is fenced' => [
+			...$start, self::RESTRICTED, 'begin', 'query: SELECT count(*) FROM writes => 2', 'commit',
+			'query: SELECT east.bump() => 7', 'successor', 'query: SELECT value FROM writes WHERE id = 1 => 1',
+			'query: SELECT east.bump() => rejected', 'committed => 1',
+		];
+		yield 'a read-only session may call a function that could write' => [
+			...$start, 'SET default_transaction_read_only = on', 'query: SELECT east.maybe() => 7',
+			'RESET default_transaction_read_only', 'successor', 'query: SELECT east.bump() => rejected',
+		];
+		yield 'so may a read-only script' => [
+			...$start, 'in one scope: SELECT east.maybe() | begin | SET TRANSACTION READ ONLY; SELECT east.maybe()',
+			'commit',
+		];
+		yield 'a script cannot write before it becomes read-only' => [
+			...$start, 'begin', 'successor', 'SELECT east.bump(); SET TRANSACTION READ ONLY', 'commit => fails',
+			'committed => 0',
+		];
+		yield 'a function may make the transaction read-only' => [
+			...$start, $create('f()', "BEGIN EXECUTE 'SET TRANSACTION READ ONLY';"), 'begin',
+			'query: SELECT east.f() => 7', 'commit',
+		];
+	}
+
+	private static function onMySql(): iterable
+	{
+		$start = [
+			'mysql', 'create the schema east',
+			'other: CREATE FUNCTION east.bump() RETURNS INT READS SQL DATA BEGIN WRITE; RETURN 7; END',
+			'other: CREATE FUNCTION east.tax(a INT) RETURNS INT DETERMINISTIC RETURN 2 * a',
+			'other: CREATE VIEW east.report AS SELECT * FROM redislock.writes',
+			'other: CREATE VIEW east.bumps AS SELECT east.bump()', self::RESTRICTED, 'SWITCH',
+		];
+		yield 'FOUND_ROWS() describes a query with hidden code' => [
+			...$start, 'query: SELECT SQL_CALC_FOUND_ROWS id FROM report LIMIT 1 => 1',
+			'query: SELECT FOUND_ROWS() => 2',
+			'query: SELECT SQL_CALC_FOUND_ROWS tax(id) FROM redislock.writes LIMIT 1 => 2',
+			'query: SELECT FOUND_ROWS() => 2',
+		];
+		yield 'an export of a hidden view still streams' => [
+			...$start, 'without buffering: SELECT * FROM report => streams',
+		];
+		yield 'a stale job cannot write through a hidden view' => [
+			...$start, 'begin', 'query: SELECT * FROM bumps => 7', 'successor in east', 'commit => rejected',
+			'query: SELECT * FROM bumps => rejected', 'committed => 0',
+		];
+		yield 'a script may call a function' => [
+			...$start, 'SET @a = 1; SELECT bump()', 'query: SELECT bump(); SELECT 1 => 7', 'successor in east',
+			'SET @a = 1; SELECT bump() => rejected', 'query: SELECT bump(); SELECT 1 => rejected', 'committed => 2',
+		];
+		$read = 'query: SELECT MAX(value) FROM writes';
+		yield 'the search does not use up the isolation level of the next transaction' => [
+			'mysql', 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED', 'begin', "$read => 0", 'other: WRITE',
+			"$read => 1", 'commit',
+		];
+		yield 'nor that of the next query' => [
+			'mysql', 'other: BEGIN', 'other: WRITE',
+			"in one scope: SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED | $read => 1",
+			"$read => 0", 'other: ROLLBACK',
+		];
+	}
+}
