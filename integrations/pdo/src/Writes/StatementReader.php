@@ -86,8 +86,9 @@ final class StatementReader
 			// Its rows have to stay on the connection, where they rule out our COMMIT. So it is checked beforehand.
 			return $statement->calling($effect, StatementKind::Other);
 		}
-		// On MySQL, a check after the query would replace its FOUND_ROWS().
-		return $statement->calling($isMySql ? CallEffect::WritesAfterCheck : $effect);
+		// A check after the query would replace its FOUND_ROWS().
+		$countsRows = $statement->matches('/\bsql_calc_found_rows\b/');
+		return $statement->calling($countsRows ? CallEffect::WritesAfterCheck : $effect);
 	}
 
 	/** Asks now for what cannot be asked in the transaction. */
