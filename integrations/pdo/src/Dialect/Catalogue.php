@@ -59,7 +59,7 @@ final class Catalogue
 			FROM pg_catalog.pg_class c JOIN pg_catalog.pg_rewrite ON ev_class = c.oid AND ev_type = '1'
 			WHERE relname = ANY (VIEWS) AND relkind = 'v' AND c.oid >= 16384
 		), used AS (
-			SELECT DISTINCT field, split_part(left(rest, 11), ' ', 1)::oid AS id, is_view
+			SELECT DISTINCT field, substring(left(rest, 10) FROM '^[0-9]+')::oid AS id, is_view
 			FROM trees, unnest(ARRAY[':funcid ', ':opfuncid ', ':aggfnoid ', ':relid ']) field,
 				unnest((string_to_array(tree, field))[2:]) rest
 		)
