@@ -58,9 +58,27 @@ final class OldSnapshotTest extends RunTestCase
 		DB::getPdo()->beginTransaction();
 		DB::scalar(self::QUERIES[0]);
 		$this->addTenElsewhere();
-		self::fenced(static fn () => self::add());
+		self::fenced(function (): void {
+			DB::table('counters')->find(2);
+			$this->database->pdo->exec('SET innodb_lock_wait_timeout = 1');
+			$shares = fn () => $this->column('SELECT n FROM counters WHERE id = 2 LOCK IN SHARE MODE');
+			$this->assertThrows($shares, \PDOException::class, 'Lock wait timeout');
+			self::add();
+		});
 		DB::getPdo()->commit();
 		$this->assertCounters(11, 0);
+	}
+
+	public function testAReadOnlyTransaction(): void
+	{
+		$this->useDatabase('mysql');
+		DB::unprepared('START TRANSACTION READ ONLY');
+		DB::scalar(self::QUERIES[0]);
+		$this->addTenElsewhere();
+		foreach (array_slice(self::QUERIES, 0, 10) as $sql) {
+			$this->assertEquals(10, (new Fenced('a'))->fenceWrites(false)->run(static fn () => DB::scalar($sql)), $sql);
+		}
+		DB::unprepared('COMMIT');
 	}
 
 	public function testTheJobsOwnTransactionLocksNoRowThatItOnlyReads(): void

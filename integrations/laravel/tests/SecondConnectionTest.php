@@ -8,6 +8,7 @@ use App\Jobs\ScriptedJob;
 use Closure;
 use DomainException;
 use Illuminate\Database\QueryException;
+use Illuminate\Support\Facades\Artisan;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Log;
@@ -15,6 +16,7 @@ use PDO;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Once;
+use RedisLock\Laravel\Tests\Support\LogLines;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\LostException;
 use RedisLock\Pdo\CannotFenceException;
@@ -30,7 +32,7 @@ final class SecondConnectionTest extends RunTestCase
 	#[TestWith(['pgsql'])]
 	#[TestWith(['mysql'])]
 	#[TestWith(['sqlite'])]
-	public function testARetriedCallbackWritesOnce(string $kind): void
+	public function testAFailedCallbackCommitsNothingAndIsNotRepeated(string $kind): void
 	{
 		$this->prepare($kind, 'production');
 		$callbacks = [
@@ -50,10 +52,14 @@ final class SecondConnectionTest extends RunTestCase
 		];
 		$count = 0;
 		foreach ($callbacks as $id => $callback) {
+			$log = new LogLines();
 			$once = static fn (Closure $end) => Once::run($id, static fn () => [self::add(), $callback(), $end()]);
 			$fails = static fn () => $once(static fn () => throw new DomainException());
 			$this->assertThrows($fails, DomainException::class);
 			$this->assertSame([$count, $count], $this->committed(), $id);
+			$this->assertThrows(fn () => $once($this->fail(...)), UnfinishedException::class, 'was rolled back');
+			$this->assertMatchesRegularExpression('/"billing".*"main".*connection too.*--forget/', $log->take()[0]);
+			Artisan::call('redislock:once', ['id' => $id, '--forget' => true, '--force' => true]);
 			$this->assertTrue($once(static fn () => null));
 			$this->assertNull($once($this->fail(...)));
 			$this->assertSame([++$count, $count], $this->committed(), $id);
@@ -101,10 +107,23 @@ final class SecondConnectionTest extends RunTestCase
 			. 'WHERE datname = current_database() AND pid <> pg_backend_pid()');
 		$swallows = static fn () => [self::credit(), $kill(), rescue(self::billed(...), report: false)];
 		$this->assertThrows(static fn () => Once::run('a', $swallows), \PDOException::class);
+		$this->assertThrows(fn () => Once::run('a', $this->fail(...)), UnfinishedException::class);
 		self::billed();
 		$kill();
-		$this->assertTrue(Once::run('a', self::credit(...)));
+		$this->assertTrue(Once::run('b', self::credit(...)));
 		$this->assertSame([0, 1], $this->committed());
+	}
+
+	#[TestWith(['mysql', 'billing'])]
+	#[TestWith(['pgsql', 'second'])]
+	public function testTheCallbackSeesAWriteThatItsOwnConnectionCanReach(string $kind, string $other): void
+	{
+		$this->prepare($kind, 'production');
+		$table = $kind === 'mysql' ? "{$this->billing->name}.counters" : 'counters';
+		Once::run('a', function () use ($other, $table): void {
+			DB::connection($other)->insert('INSERT INTO counters VALUES (3, 7, 0)');
+			$this->assertSame(7, DB::table($table)->where('id', 3)->value('n'));
+		});
 	}
 
 	public function testAStaleCallbackCommitsOnNeitherConnection(): void

@@ -14,16 +14,16 @@ use RedisLock\Pdo\CannotFenceException;
  */
 final class LockingRead
 {
-	/** A shared lock would deadlock two jobs that read and then change the same row. */
-	private const LOCK = "\nfor update";
-
 	private const SKIPPED = '`[^`]*+`|/\*.*?\*/|(?:--\s|\#)[^\n]*+';
 
 	private const TOKENS = '[();]|\z|(?<![\w.@$])(?:select|from|union|except|intersect|for\s+(?:update|share)'
 		. '|in\s+share\s+mode|update|delete|(?:information|performance)_schema)(?![\w$])';
 
-	/** @param bool $hasEscapes whether a backslash escapes in a literal */
-	public static function of(string $sql, bool $hasEscapes): string
+	/**
+	 * @param string $clause such as "for update"
+	 * @param bool $hasEscapes whether a backslash escapes in a literal
+	 */
+	public static function of(string $sql, string $clause, bool $hasEscapes): string
 	{
 		if (preg_match('~^(?:[\s(]|' . self::SKIPPED . ')*+(?:select|with)\b~is', $sql) !== 1) {
 			return $sql;
@@ -45,9 +45,9 @@ final class LockingRead
 				$needsLock = $start !== null;
 			} elseif (in_array($token, [')', ';', '', 'union', 'except', 'intersect'], true)) {
 				if ($needsLock && strlen($token) > 1) {
-					array_push($additions, [$start, '('], [$at, self::LOCK . ') ']);
+					array_push($additions, [$start, '('], [$at, "\n$clause) "]);
 				} elseif ($needsLock) {
-					$additions[] = [$at, self::LOCK];
+					$additions[] = [$at, "\n$clause"];
 				}
 				[$start, $needsLock] = ($token === ')' ? array_pop($levels) : null) ?? [null, false];
 			} else {

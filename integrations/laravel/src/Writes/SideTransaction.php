@@ -7,14 +7,16 @@ namespace RedisLock\Laravel\Writes;
 use Closure;
 use Illuminate\Database\Connection;
 use Illuminate\Database\DetectsLostConnections;
+use Illuminate\Database\MySqlConnection;
 use PDO;
 use PDOException;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use Throwable;
 
 /**
- * Holds back the writes that a once() callback makes on another database, so that they commit just before its ID, or
- * not at all. A refusal would also prevent their repetition, but could roll back the record of a payment.
+ * Holds back the writes that a once() callback makes on another database, so that they commit just before its ID.
+ * Otherwise a killed or stale job would leave them for its retry to repeat. A refusal would prevent that too, but could
+ * roll back the record of a payment.
  *
  * The application has not asked for this transaction, and Laravel does not count it. So it commits early whenever it
  * could get in the way, as before the application's own transaction or a statement on a third connection.
@@ -27,6 +29,8 @@ final class SideTransaction
 
 	private const SAVEPOINT = 'SAVEPOINT redislock_side';
 
+	public bool $mayHaveCommitted = false;
+
 	private ?Connection $db = null;
 
 	/** Kept, because a tenancy package purges its connection before the callback ends. */
@@ -34,11 +38,6 @@ final class SideTransaction
 
 	/** Kept so that a callback which catches it cannot record its ID without the lost writes. */
 	private ?Throwable $failure = null;
-
-	/** @param Closure(): void $onCommit called when a write may have become permanent */
-	public function __construct(private readonly Connection $ofOnce, private readonly Closure $onCommit)
-	{
-	}
 
 	public function isOpen(): bool
 	{
@@ -50,12 +49,22 @@ final class SideTransaction
 		return $this->db === $db && $this->pdo === $db->getRawPdo();
 	}
 
+	/**
+	 * Whether a statement on that connection could miss our rows, or wait for them. One host can have several names,
+	 * and MySQL's queries and foreign keys reach across databases.
+	 */
+	public function mayHinder(Connection $other): bool
+	{
+		return $this->db !== null && ($this->db->getDatabaseName() === $other->getDatabaseName()
+			|| ($this->db instanceof MySqlConnection && $other instanceof MySqlConnection));
+	}
+
 	/** Begins the transaction for a write that is about to run, or returns false if that could do harm. */
 	public function begin(Connection $db): bool
 	{
 		$readsReplica = $db->getRawReadPdo() !== null && !$db->getConfig('sticky');
 		$isPdo = in_array($db->getDriverName(), ['pgsql', 'mysql', 'mariadb', 'sqlite'], true);
-		if (!$isPdo || $readsReplica || $db->transactionLevel() > 0 || $this->mayShareRows($db)) {
+		if (!$isPdo || $readsReplica || $db->transactionLevel() > 0) {
 			return false;
 		}
 		$db->reconnectIfMissingConnection();
@@ -91,7 +100,7 @@ final class SideTransaction
 	{
 		$this->step(function (PDO $pdo): void {
 			self::endStatement($pdo);
-			($this->onCommit)();
+			$this->mayHaveCommitted = true;
 			$pdo->commit();
 			$this->db = $this->pdo = null;
 		});
@@ -110,7 +119,7 @@ final class SideTransaction
 				DatabaseConnections::close($this->db);
 			} elseif ($this->db->getRawPdo() instanceof PDO) {
 				// Laravel has reconnected, and has repeated the statement outside our transaction.
-				($this->onCommit)();
+				$this->mayHaveCommitted = true;
 			}
 		} finally {
 			$this->db = $this->pdo = null;
@@ -141,13 +150,5 @@ final class SideTransaction
 		} catch (PDOException) {
 			$pdo->exec('ROLLBACK TO ' . self::SAVEPOINT);
 		}
-	}
-
-	/** The callback would not see such rows, or would wait for itself. One host can have several names. */
-	private function mayShareRows(Connection $db): bool
-	{
-		$tables = static fn (Connection $db): array =>
-			[$db->getDatabaseName(), $db->getConfig('search_path') ?? 'public', $db->getTablePrefix()];
-		return $tables($db) === $tables($this->ofOnce);
 	}
 }

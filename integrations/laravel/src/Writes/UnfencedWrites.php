@@ -28,9 +28,9 @@ final class UnfencedWrites
 {
 	private const PROBLEM = 'Code under Fenced writes on the connection "%s", which is not fenced';
 
-	private const REMEDY = 'Create the fence table there, and list that connection with the default one in '
-		. 'redislock.fence_connections, or in fenceWrites() if you call it. If the write needs no protection, list its '
-		. 'table in redislock.unfenced_tables, or wrap it in Unfenced::run().';
+	private const REMEDY = 'Create the fence table there. If it is not the only connection that this code uses, list '
+		. 'them all in redislock.fence_connections, or in fenceWrites() if you call it. If the write needs no '
+		. 'protection, list its table in redislock.unfenced_tables, or wrap it in Unfenced::run().';
 
 	/** Matches all but a plain INSERT, which overwrites nothing, and is how logs are written. */
 	private const OVERWRITES = '/^(?!insert\b)|\b(update|delete|replace(?!\s*\())\b/';
