@@ -88,7 +88,8 @@ final class IdCommand
 			return;
 		}
 		$since = gmdate('Y-m-d H:i:s', intdiv($recorded->time, 1_000_000));
-		($this->print)("$subject is recorded $place (since $since UTC). The callback's writes are committed.");
+		$writes = $recorded->unfinished === Unfinished::Failed ? 'Unless it was rolled back, the' : 'The';
+		($this->print)("$subject is recorded $place (since $since UTC). $writes callback's writes are committed.");
 		($this->print)($recorded->cause() === null ? 'It is not flagged as unfinished.' : 'It is flagged '
 			. "as unfinished: {$recorded->cause()}.");
 	}
