@@ -12,6 +12,7 @@ use RedisLock\Client;
 use RedisLock\Symfony\Messenger\ContentionStamp;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Fence\App\BatchWork;
+use RedisLock\Symfony\Tests\Fence\App\Codec;
 use RedisLock\Symfony\Tests\Fence\App\FencedWork;
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Support\Redis;
@@ -57,8 +58,8 @@ final class RequeueTest extends FenceTestCase
 		$this->start();
 		$this->app->queue(self::failingOnce(), new LockStamp('a'));
 		$other = $this->hold();
-		$this->app->service('codec')->beforeEncode = function () use ($other): never {
-			$this->app->service('codec')->beforeEncode = null;
+		Codec::$beforeEncode = static function () use ($other): never {
+			Codec::$beforeEncode = null;
 			$other->release();
 			throw new TransportException('The disk is full.');
 		};
@@ -70,7 +71,7 @@ final class RequeueTest extends FenceTestCase
 		$this->start(retries: 0);
 		$this->app->queue(new Work(), new LockStamp('a'));
 		$other = $this->hold();
-		$this->app->service('codec')->beforeEncode = static fn () => throw new TransportException('The disk is full.');
+		Codec::$beforeEncode = static fn () => throw new TransportException('The disk is full.');
 		$this->assertInstanceOf(TransportException::class, $this->failureOf($this->work(...)));
 		$this->assertSame([1], $this->app->column('SELECT COUNT(*) FROM messenger_messages'));
 		$this->assertTrue($other->release());
@@ -84,7 +85,7 @@ final class RequeueTest extends FenceTestCase
 		$this->app->queue(new Work(self::record(...)), new LockStamp('a'));
 		$other = $this->hold();
 		Redis::shared()->command('CONFIG', 'SET', 'min-replicas-to-write', (string) (int) $hasRedisFailed);
-		$this->app->service('codec')->beforeEncode = static function () use ($other): never {
+		Codec::$beforeEncode = static function () use ($other): never {
 			Redis::shared()->command('CONFIG', 'SET', 'min-replicas-to-write', '0');
 			$other->release();
 			throw new LogicException('It only decodes.');
@@ -98,7 +99,7 @@ final class RequeueTest extends FenceTestCase
 		$this->start(retries: 0);
 		$this->app->queue(new BatchWork(new Work(self::record(...))), new LockStamp('a'));
 		$this->app->queue(new Work(), new LockStamp('a'));
-		$this->app->service('codec')->beforeEncode = static fn () => throw new LogicException('It only decodes.');
+		Codec::$beforeEncode = static fn () => throw new LogicException('It only decodes.');
 		$this->assertSame([['LogicException', 'handled'], ['done']], [$this->work(), $this->app->notes()]);
 	}
 
@@ -110,7 +111,7 @@ final class RequeueTest extends FenceTestCase
 		$this->app->queue(new FencedWork(), new ContentionStamp(1), $error);
 		$other = $this->hold();
 		$copies = [];
-		$this->app->service('codec')->beforeEncode = static function (Envelope $copy) use (&$copies): void {
+		Codec::$beforeEncode = static function (Envelope $copy) use (&$copies): void {
 			$copies[] = $copy->withoutStampsOfType(NonSendableStampInterface::class);
 		};
 		$fates = [...$this->work(), ...$this->work(), ...$this->work()];

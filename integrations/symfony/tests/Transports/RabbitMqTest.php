@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Tests\Transports;
 
 use LogicException;
 use PHPUnit\Framework\Attributes\Group;
+use RedisLock\Symfony\Tests\Fence\App\Codec;
 use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Symfony\Tests\Support\RabbitMq;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpStamp;
@@ -63,7 +64,7 @@ final class RabbitMqTest extends TransportTestCase
 		$this->start();
 		$other = $this->hold('a');
 		$this->send('a', 'direct', 'plain', false, true);
-		$this->app->service('codec')->beforeEncode = static function () use ($other): never {
+		Codec::$beforeEncode = static function () use ($other): never {
 			$other->release();
 			throw new LogicException('It only decodes.');
 		};

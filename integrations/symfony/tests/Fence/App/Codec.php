@@ -11,11 +11,12 @@ use Symfony\Component\Messenger\Transport\Serialization\PhpSerializer;
 /** A serializer that lets a test refuse a message, or look at it. */
 final class Codec extends PhpSerializer
 {
-	public ?Closure $beforeEncode = null;
+	/** It is static, because Symfony 7.4 decorates the service. */
+	public static ?Closure $beforeEncode = null;
 
 	public function encode(Envelope $envelope): array
 	{
-		$this->beforeEncode?->__invoke($envelope);
+		self::$beforeEncode?->__invoke($envelope);
 		return parent::encode($envelope);
 	}
 }
