@@ -63,6 +63,13 @@ final class Origin
 		return array_diff_assoc($this->filters, self::filtersOf($manager)) === [];
 	}
 
+	/** Whether the query selects every member of this collection that the filters allow. */
+	public function isComplete(EntityManagerInterface $manager, string $field): bool
+	{
+		$query = $this->newQuery($manager);
+		return $query !== null && FetchJoin::isComplete($query, $field);
+	}
+
 	/**
 	 * Runs the query again, without creating or changing an entity.
 	 *
@@ -77,7 +84,7 @@ final class Origin
 		Key $owners,
 		Spellings $members,
 	): ?array {
-		$query = $this->hasItsFilters($manager) ? $this->newQuery($manager) : null;
+		$query = $this->newQuery($manager);
 		if ($query === null) {
 			return null;
 		}
@@ -110,9 +117,10 @@ final class Origin
 		return $selected;
 	}
 
+	/** @return Query|null null if it cannot be repeated */
 	private function newQuery(EntityManagerInterface $manager): ?Query
 	{
-		if ($this->query === null) {
+		if ($this->query === null || !$this->hasItsFilters($manager)) {
 			return null;
 		}
 		[$dql, $parameters, $hints, $offset, $limit] = $this->query;

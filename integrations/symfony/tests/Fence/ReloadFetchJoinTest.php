@@ -11,6 +11,7 @@ use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Symfony\Tests\Fence\Shapes\Basket;
+use RedisLock\Symfony\Tests\Fence\Shapes\Contract;
 use RedisLock\Symfony\Tests\Fence\Shapes\Line;
 use RedisLock\Symfony\Tests\Fence\Shapes\ShapesTestCase;
 use RedisLock\Symfony\Tests\Fence\Shapes\Tag;
@@ -82,6 +83,34 @@ final class ReloadFetchJoinTest extends ShapesTestCase
 		$this->app->other->exec(self::NEW_LINES . ", (24, 2, 0, 'line')");
 		$this->assertMembers([11, 12, 13, 14, 15], $joined);
 		$this->assertMembers([21, 22, 23, 24], $lazy);
+	}
+
+	/** A loop over the open baskets must go on after somebody has paid one of them. */
+	#[TestWith(['JOIN b.lines m WHERE b.id = 1 AND b.number = 1'])]
+	#[TestWith(['LEFT JOIN b.lines m LEFT JOIN m.basket o WHERE b.id = 1 AND b.number = 1 ORDER BY m.quantity'])]
+	#[TestWith(['JOIN b.lines m JOIN b.lines other WITH other.id = 11 AND other.quantity = 1'])]
+	public function testAJoinThatOnlyChoosesOwnersKeepsEveryMemberOfAnOwnerThatNoLongerMatches(string $join): void
+	{
+		$this->start();
+		$lines = $this->load($join)->lines;
+		$this->app->other->exec('UPDATE shape_baskets SET ' . $this->app->db->quoteIdentifier('order') . ' = 2');
+		$this->app->other->exec('UPDATE shape_lines SET quantity = 0');
+		$this->app->other->exec(self::NEW_LINES);
+		$this->assertMembers([11, 12, 13, 14, 15], $lines);
+	}
+
+	#[TestWith(['JOIN b.lines m LEFT JOIN m.basket o WITH m.quantity = 1 WHERE o.id = 1'])]
+	#[TestWith(['JOIN b.lines m JOIN b.contracts c WITH c.fee = m.quantity'])]
+	#[TestWith(['JOIN b.lines m JOIN ' . Line::class . ' l WITH l = m AND l.quantity = 1 WHERE b.id = 1'])]
+	#[TestWith(['JOIN b.lines m WHERE b.id = 1 AND EXISTS (SELECT c FROM ' . Contract::class
+		. ' c WHERE c.fee = m.quantity)'])]
+	#[TestWith(['JOIN b.lines m WHERE b.id = 1 GROUP BY b, m HAVING MIN(m.quantity) = 1'])]
+	public function testAnIndirectConditionOnTheMembersCounts(string $join): void
+	{
+		$this->start();
+		$lines = $this->load($join)->lines;
+		$this->app->other->exec(self::NEW_LINES);
+		$this->assertMembers([11, 12, 14], $lines);
 	}
 
 	public function testAPaginatorAndAQueryThatIsUsedAgain(): void
