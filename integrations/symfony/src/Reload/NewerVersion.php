@@ -33,6 +33,9 @@ final class NewerVersion
 	/** @var array<Closure(): ?Claim> for each handler or callback that names this entity, its claim while it runs */
 	private array $users = [];
 
+	/** Whether such work has ended with unflushed changes, so that its caller's flush takes the place of its own. */
+	public bool $awaitsFlush = false;
+
 	/** @param ClassMetadata<object> $class */
 	public function __construct(public readonly ClassMetadata $class, public readonly object $entity)
 	{
@@ -44,7 +47,9 @@ final class NewerVersion
 	{
 		unset($this->strings[$field]);
 		$current = $this->class->getFieldValue($this->entity, $field);
-		if (is_string($value) && $current === $value && self::referencesTo($current) !== null) {
+		// Doctrine reads an enum case as its string, which is the same one after an assignment.
+		$isEnum = isset(((array) ($this->class->fieldMappings[$field] ?? []))['enumType']);
+		if (is_string($value) && !$isEnum && $current === $value && self::referencesTo($current) !== null) {
 			$this->strings[$field] = $current;
 		} elseif (!is_object($value) || $value instanceof UnitEnum || $this->class->hasAssociation($field)) {
 			// Doctrine itself takes any other new object for a change, such as an equal date.
@@ -58,6 +63,11 @@ final class NewerVersion
 		if ($this->hasUntracedValue && $subject->names($this->entity, $this->keys($manager))) {
 			$this->users[] = $subject->watchClaim();
 		}
+	}
+
+	public function isInUse(): bool
+	{
+		return array_filter($this->users, static fn (Closure $claim): bool => $claim() !== null) !== [];
 	}
 
 	public function isRefreshed(): bool
@@ -81,7 +91,8 @@ final class NewerVersion
 				return true;
 			}
 		}
-		return $this->hasUntracedValue && isset($linked[spl_object_id($this->entity)]);
+		return ($this->awaitsFlush && $linked !== null)
+			|| ($this->hasUntracedValue && isset($linked[spl_object_id($this->entity)]));
 	}
 
 	/** @return list<array<mixed>> the entity's ID, and each unique value by which the work could also find it */

@@ -65,6 +65,18 @@ final class OutdatedEntities
 		}
 	}
 
+	/** Call it at the end of each handler, while its claim still applies. */
+	public static function noteEndOfWork(): void
+	{
+		foreach (self::$listeners ?? [] as $manager => $listener) {
+			foreach ($listener->get()->versions ?? [] as $version) {
+				if ($version->isInUse()) {
+					$version->awaitsFlush = Unflushed::in([$manager]) !== [];
+				}
+			}
+		}
+	}
+
 	public function addDeleted(object $entity): void
 	{
 		$class = $this->manager->getClassMetadata($entity::class);
@@ -189,6 +201,7 @@ final class OutdatedEntities
 				return [$version->entity, 'got a newer version before the lock. Call refresh() on the entity at the '
 					. 'start of the callback or the handler, and repeat your checks.'];
 			}
+			$version->awaitsFlush = false;
 		}
 		return null;
 	}

@@ -18,6 +18,7 @@ use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\Shapes\Contract;
 use RedisLock\Symfony\Tests\Fence\Shapes\Instalment;
 use RedisLock\Symfony\Tests\Fence\Shapes\ShapesTestCase;
+use RedisLock\Symfony\Tests\Fence\Shapes\Stage;
 
 /** A controller has seen an open invoice. Another request pays it before the controller gets its lock. */
 #[Group('fence')]
@@ -94,6 +95,25 @@ final class ReloadVersionTest extends ShapesTestCase
 			$this->note('refund');
 			$entities->flush();
 		}, Shop::stamp('contract:C-X')));
+	}
+
+	public function testAnEnumIsNotTakenForAText(): void
+	{
+		$this->app = $this->shapes();
+		self::fill($this->app);
+		$this->app->other->exec("UPDATE shape_contracts SET stage = 'signed', version = 2");
+		$contract = $this->app->entities->find(Contract::class, 1);
+		$sign = fn () => [$contract->stage = Stage::Signed, $this->note('bonus'), $this->app->entities->flush()];
+		$this->assertConflict(fn () => $this->app->handle($sign, Shop::stamp('contract:1')));
+	}
+
+	public function testASenderMayWriteAfterAHandlerThatHasOnlyChecked(): void
+	{
+		$this->start();
+		$this->app->handle(fn () => $this->invoice()->state === State::Paid, Shop::stamp('invoice:A-41'));
+		$this->app->handle(fn () => $this->pay($this->invoice(4)), Shop::stamp('invoice:A-4'));
+		$this->app->entities->flush();
+		$this->assertSame(['payout 4'], $this->app->notes());
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]

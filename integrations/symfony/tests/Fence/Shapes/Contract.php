@@ -18,6 +18,9 @@ class Contract
 	#[ORM\Column(length: 20, unique: true, nullable: true)]
 	public ?string $reference = null;
 
+	#[ORM\Column(length: 20, options: ['default' => 'offered'])]
+	public Stage $stage = Stage::Offered;
+
 	public function __construct(
 		#[ORM\Id, ORM\Column] public int $id,
 		#[ORM\ManyToOne(inversedBy: 'contracts')] public Basket $basket,
