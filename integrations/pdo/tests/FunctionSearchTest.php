@@ -4,12 +4,27 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests;
 
+use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Tests\Support\StoryTestCase;
 
 /** The search for functions that write finds rare calls too, and does not disturb a job that only reads. */
 final class FunctionSearchTest extends StoryTestCase
 {
 	private const RESTRICTED = 'connect: as a user without rights to any code';
+
+	public function testAMariaDbWithoutItsTableOfRoutinesStillFencesJobs(): void
+	{
+		$admin = Server::fresh('mysql')->connect();
+		if (!str_contains($admin->query('SELECT VERSION()')->fetchColumn(), 'MariaDB')) {
+			$this->markTestSkipped('only MariaDB has mysql.proc');
+		}
+		$admin->exec('RENAME TABLE mysql.proc TO mysql.proc_away');
+		try {
+			$this->testStory('mysql', ['query: SELECT MAX(value) FROM writes => 0', 'successor', 'write => rejected']);
+		} finally {
+			$admin->exec('RENAME TABLE mysql.proc_away TO mysql.proc');
+		}
+	}
 
 	protected static function stories(): iterable
 	{

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Dialect;
 
 use PDO;
+use PDOException;
 
 /**
  * Asks PostgreSQL or MySQL for the stored code that a query can run.
@@ -95,6 +96,9 @@ final class Catalogue
 		WHERE TABLE_SCHEMA = DATABASE() AND NAMES LIMIT 1000000
 		SQL;
 
+	/** MariaDB's errors if mysql.proc is missing or has not been upgraded. It cannot run a stored function then. */
+	private const NO_ROUTINES = [1146, 1548, 1558, 1728, 1805];
+
 	/** MySQL hides single rows instead. */
 	public static function isReadable(PDO $pdo): bool
 	{
@@ -145,7 +149,15 @@ final class Catalogue
 	private static function rows(PDO $pdo, string $sql): array
 	{
 		$wasOpen = $pdo->inTransaction();
-		$rows = Sql::rowsBeforeQuery($pdo, $sql);
+		try {
+			// @: with PDO::ERRMODE_WARNING, an error would be a warning.
+			$rows = @Sql::rowsBeforeQuery($pdo, $sql);
+		} catch (PDOException $exception) {
+			if (!self::isMySql($pdo) || !in_array($exception->errorInfo[1] ?? null, self::NO_ROUTINES, true)) {
+				throw $exception;
+			}
+			$rows = [];
+		}
 		if (self::isMySql($pdo) && $pdo->inTransaction() && !$wasOpen) {
 			// Without autocommit, the query has begun a transaction, whose snapshot would be too early for the job.
 			Sql::run($pdo, MySql::ROLLBACK);
