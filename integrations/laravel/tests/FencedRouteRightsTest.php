@@ -20,8 +20,9 @@ use RedisLock\Laravel\Tests\Support\RouteTestCase;
 /** The reload of a route's user must not allow what the earlier middleware would have refused. */
 final class FencedRouteRightsTest extends RouteTestCase
 {
-	#[TestWith(['a closure'])]
+	#[TestWith(['a nested order'])]
 	#[TestWith(['a filter'])]
+	#[TestWith(['an unsaved change'])]
 	#[TestWith(['a nested relation'])]
 	#[TestWith(['a relation of a chosen model'])]
 	#[TestWith(['a second guard'])]
@@ -31,9 +32,11 @@ final class FencedRouteRightsTest extends RouteTestCase
 		$this->prepare()->actingAs($user = NotedMember::find(1));
 		config(['auth.guards.second' => config('auth.guards.web')]);
 		$none = static fn ($query) => $query->where('body', 'none');
-		$other = static fn () => NotedMember::with(['notes' => $none])->find(1);
+		$other = static fn () => NotedMember::find(1)->setRelation('notes', collect());
+		Note::create(['body' => 'b', 'counter_id' => 1]);
 		$this->route(early: [self::hook(static fn () => match ($source) {
-			'a closure' => $user->load(['notes' => $none]),
+			'a nested order' => $user->load(['counter.notes' => static fn ($notes) => $notes->reorder('id', 'desc')]),
+			'an unsaved change' => $user->notes[0]->body = 'frozen',
 			'a filter' => $user->setRelation('notes', $user->notes->where('body', 'none')),
 			'a nested relation' => $user->load(['counter.notes' => $none]),
 			'a relation of a chosen model' => $user->setRelation('team', Counter::with(['notes' => $none])->find(1)),
@@ -54,11 +57,29 @@ final class FencedRouteRightsTest extends RouteTestCase
 	{
 		$this->prepare()->actingAs($user = NotedMember::find(1));
 		$relation = $hasConstraint
-			? ['notes' => static fn ($query) => $query->where('body', '<>', 'hidden')]
+			? ['counter.notes' => static fn ($query) => $query->where('body', '<>', 'hidden')]
 			: 'notes:id,counter_id';
 		$this->route(early: [self::hook(static fn () => $user->load($relation))]);
 		$this->meanwhile = $change;
 		$this->postJson('/1')->assertStatus($status);
+	}
+
+	public function testAClosureForTheUsersOwnRelationIsAppliedAgain(): void
+	{
+		$this->prepare()->actingAs($user = NotedMember::find(1));
+		$closure = static fn ($notes) => $notes->where('body', '<>', 'hidden')->latest('id');
+		$early = self::hook(static fn () => $user->load(['notes' => $closure]));
+		$this->route(early: [$early], action: static fn () => $user->notes->modelKeys());
+		$this->meanwhile = "INSERT INTO notes VALUES (2, 'hidden', 1), (3, 'c', 1)";
+		$this->postJson('/1')->assertContent('[3,1]');
+	}
+
+	public function testAConstraintInARelationsDefinitionIsNotLost(): void
+	{
+		$this->prepare()->actingAs($user = NotedMember::find(1));
+		$early = self::hook(static fn () => $user->quietCounter);
+		$this->route(early: [$early], action: static fn () => $user->quietCounter->notes->modelKeys());
+		$this->postJson('/1')->assertContent('[]');
 	}
 
 	public function testARateLimiterMayReadRelations(): void
@@ -134,6 +155,12 @@ class NotedMember extends User
 	public function counter()
 	{
 		return $this->belongsTo(Counter::class);
+	}
+
+	public function quietCounter()
+	{
+		return $this->belongsTo(Counter::class, 'counter_id')
+			->with(['notes' => static fn ($notes) => $notes->whereKey(0)]);
 	}
 
 	public function notes()

@@ -137,6 +137,23 @@ final class ReloadWatchTest extends DatabaseTestCase
 		$this->assertThrows($afterTheWatch, RuntimeException::class, 'differs from the database');
 	}
 
+	/** As SkipIfBatchCancelled does with a batch's callbacks. */
+	public function testWhatMiddlewareUnserializesForItselfLeavesASnapshotAlone(): void
+	{
+		$other = serialize(new Arguments([Counter::find(1)]));
+		$seen = $this->seenAfter([Counter::find(1)], fn () => [$this->write(self::INCREMENT), unserialize($other)]);
+		$this->assertSame(0, $seen[0]->n);
+	}
+
+	public function testAnEmptiedObjectHidesNoLaterRestoration(): void
+	{
+		$data = [
+			new Emptying(new UntypedCarrier(Counter::find(2))),
+			new Arguments([Counter::find(1)]),
+		];
+		$this->assertSame(10, $this->seenAfter($data, self::INCREMENT)[1]->all()[0]->n);
+	}
+
 	public function testTheCallersOwnObjectsAreNoRestoredOnes(): void
 	{
 		$work = function ($outer): int {
@@ -255,6 +272,27 @@ class PrivateCounter extends Counter
 	public static function resolveConnection($connection = null)
 	{
 		return self::$db;
+	}
+}
+
+class UntypedCarrier
+{
+	use SerializesModels;
+
+	public function __construct(public $counter)
+	{
+	}
+}
+
+class Emptying
+{
+	public function __construct(public UntypedCarrier $carrier)
+	{
+	}
+
+	public function __wakeup(): void
+	{
+		$this->carrier->counter = null;
 	}
 }
 

@@ -11,50 +11,56 @@ use ReflectionFunction;
 use WeakMap;
 
 /**
- * Remembers the closures with which a job's middleware has loaded relations, so that the reload applies them too.
+ * Remembers the closures with which the application has loaded relations before a lock, so that the reload can apply
+ * them too.
  *
  * @internal
  */
 final class Constraints
 {
-	/** @var WeakMap<Model, array<string, Closure|null>>|null it goes when the next job starts, as a closure can keep its model */
-	private static ?WeakMap $models = null;
+	/** Those of the running job. They go when the next job starts, because a closure can keep its model alive. */
+	public static ?self $ofJob = null;
 
-	public static function forget(): void
+	/** @var WeakMap<Model, array<string, Closure|null>> */
+	private WeakMap $models;
+
+	public function __construct()
 	{
-		self::$models = null;
+		$this->models = new WeakMap();
 	}
 
-	/** @param list<array<string, mixed>> $frames with their arguments */
-	public static function record(array $frames): void
+	/** @param list<string> $methods those on the stack */
+	public static function isLoading(array $methods): bool
 	{
-		self::$models ??= new WeakMap();
-		foreach (self::loadsIn($frames) as [$models, $name, $constraint]) {
-			foreach ($models as $model) {
-				self::$models[$model] = [$name => $constraint] + (self::$models[$model] ?? []);
-			}
-		}
+		return in_array('eagerLoadRelation', $methods, true) || in_array('getRelationshipFromMethod', $methods, true);
 	}
 
-	public static function of(Model $model, string $relation): ?Closure
+	/** @param list<array<string, mixed>> $frames with their objects and arguments */
+	public function record(array $frames): void
 	{
-		return self::$models[$model][$relation] ?? null;
-	}
-
-	/**
-	 * @param list<array<string, mixed>> $frames with their arguments
-	 * @return list<array{array<Model>, string, Closure|null}> each running eager load, and the application's closure
-	 */
-	public static function loadsIn(array $frames): array
-	{
-		$loads = [];
 		foreach ($frames as $frame) {
 			if ($frame['function'] === 'eagerLoadRelation' && isset($frame['args'][2])) {
 				[$models, $name, $closure] = $frame['args'];
-				$loads[] = [$models, (string) $name, self::hasOwnClosure($closure) ? $closure : null];
+				$constraint = $closure instanceof Closure && self::hasOwnClosure($closure) ? $closure : null;
+			} elseif ($frame['function'] === 'getRelationshipFromMethod') {
+				// A lazy load replaces what an earlier closure has loaded.
+				$models = [$frame['object']];
+				$name = $frame['args'][0];
+				$constraint = null;
+			} else {
+				continue;
+			}
+			foreach ($models as $model) {
+				if ($constraint !== null || isset($this->models[$model])) {
+					$this->models[$model] = [(string) $name => $constraint] + ($this->models[$model] ?? []);
+				}
 			}
 		}
-		return $loads;
+	}
+
+	public function of(Model $model, string $relation): ?Closure
+	{
+		return $this->models[$model][$relation] ?? null;
 	}
 
 	/** Eloquent wraps the application's closures in its own, and has some for a plain load too. */

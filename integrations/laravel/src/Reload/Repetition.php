@@ -22,6 +22,9 @@ final class Repetition
 	/** How many restorations it repeats. */
 	public int $count = 0;
 
+	/** False if middleware has only unserialized objects that the job does not have, such as a batch's callbacks. */
+	public bool $isForJob = false;
+
 	private function __construct(public readonly Restoration $first, private readonly JobGraph $graph)
 	{
 	}
@@ -39,9 +42,11 @@ final class Repetition
 			$call = "$caller $origins " . serialize($restoration->identifier);
 			$group = $groups[$call] ??= new self($restoration, $graph);
 			$group->count++;
+			$group->isForJob = $group->isForJob || !$restoration->isInMiddleware || $restoration->owners === [];
 			foreach ($restoration->owners as $reference) {
 				$owner = $reference->get();
 				if ($owner !== null && $graph->has($owner)) {
+					$group->isForJob = true;
 					$group->owners[$id = spl_object_id($owner)] = true;
 					$group->snapshots += $snapshots[$id] ??= $seen->modelsIn($seen->given[$owner] ?? []);
 					break;

@@ -26,6 +26,7 @@ final class Restoration
 		public readonly ?WeakReference $restorer,
 		public readonly array $owners,
 		public readonly array $origins,
+		public readonly bool $isInMiddleware,
 	) {
 	}
 

@@ -85,6 +85,7 @@ final class Restorations
 		?object $restorer,
 		array $owners,
 		Connection $db,
+		bool $isInMiddleware,
 	): ?array {
 		if (isset($this->all[spl_object_id($identifier)])) {
 			return null;
@@ -104,7 +105,8 @@ final class Restorations
 		}
 		$caller = $restorer === null ? null : WeakReference::create($restorer);
 		$origins = Origin::record($queued, $db);
-		$this->all[spl_object_id($identifier)] = new Restoration($identifier, $caller, $references, $origins);
+		$make = static fn ($one) => new Restoration($one, $caller, $references, $origins, $isInMiddleware);
+		$this->all[spl_object_id($identifier)] = $make($identifier);
 		if ($restorer === null || $restorer !== ($owners[0][0] ?? null) || !Restorer::restoresAsUsual($restorer)) {
 			return null;
 		}
@@ -112,7 +114,7 @@ final class Restorations
 		$last = null;
 		foreach ($owners[0][1][0] as $variable => $value) {
 			if ($value instanceof ModelIdentifier && $value->class !== null && Restorer::has($restorer, $variable)) {
-				$this->all[spl_object_id($value)] ??= new Restoration($value, $caller, $references, $origins);
+				$this->all[spl_object_id($value)] ??= $make($value);
 				$last = $variable;
 			}
 		}

@@ -52,4 +52,15 @@ final class WatchedResolver extends DatabaseManager
 	{
 		$this->inner->setDefaultConnection($name);
 	}
+
+	/**
+	 * The real one may be of a subclass with further methods.
+	 *
+	 * @param string $method
+	 * @param array<mixed> $parameters
+	 */
+	public function __call($method, $parameters): mixed
+	{
+		return $this->inner->$method(...$parameters);
+	}
 }

@@ -42,6 +42,9 @@ final class Watcher
 	/** Limits the watch where we cannot tell when the restorations are over. */
 	private const MAX_CHECKS = 20;
 
+	/** The application can unset an owner's variable, which then looks as if Laravel had not assigned it yet. */
+	private const MAX_SKIPS = 30;
+
 	private static bool $isOn = false;
 
 	/** Serves one job after the other, until Eloquent has another resolver. */
@@ -53,6 +56,8 @@ final class Watcher
 	private static bool $expectsQuery = false;
 
 	private static int $usesLeft = 0;
+
+	private static int $skipsLeft = 0;
 
 	private static int $checksLeft = 0;
 
@@ -72,7 +77,7 @@ final class Watcher
 		self::$recorded = null;
 		self::$usesLeft = self::FIRST_CHECK;
 		self::$checksLeft = self::MAX_CHECKS;
-		Constraints::forget();
+		Constraints::$ofJob = null;
 		// A model that overrides getConnection() does not ask Eloquent's resolver.
 		QueryHooks::$active[self::class] ??= self::noticeQuery(...);
 		$resolver = Model::getConnectionResolver();
@@ -130,8 +135,13 @@ final class Watcher
 		if (!$isFirst || !self::$beganWithRestoration) {
 			$methods = array_column(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, self::DEPTH), 'function');
 			if (!self::isRestoring($methods)) {
-				if (in_array('eagerLoadRelation', $methods, true)) {
-					Constraints::record(debug_backtrace(0, self::DEPTH));
+				// A lazy load only matters after an eager one.
+				$isLoading = Constraints::$ofJob === null
+					? in_array('eagerLoadRelation', $methods, true)
+					: Constraints::isLoading($methods);
+				if ($isLoading) {
+					Constraints::$ofJob ??= new Constraints();
+					Constraints::$ofJob->record(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, self::DEPTH));
 				}
 				return;
 			}
@@ -157,8 +167,13 @@ final class Watcher
 	private static function isInRecordedOwner(): bool
 	{
 		$owner = self::$recorded === null ? null : self::$recorded[0]->get();
-		// Laravel assigns the variables one after the other.
-		if ($owner !== null && !is_object(((array) $owner)[self::$recorded[1] ?? 0] ?? null)) {
+		$variables = (array) $owner;
+		$last = self::$recorded[1] ?? 0;
+		// Laravel assigns the variables one after the other. One without a type can be null again afterwards, so we
+		// only rely on it in a job, which then gets its entry in the queue.
+		$isRestoring = !array_key_exists($last, $variables)
+			|| ($variables[$last] === null && array_key_exists('job', $variables) && $variables['job'] === null);
+		if ($owner !== null && $isRestoring && self::$skipsLeft-- > 0) {
 			return true;
 		}
 		self::$recorded = null;
@@ -174,6 +189,7 @@ final class Watcher
 		$identifier = null;
 		$restorer = null;
 		$owners = [];
+		$isInMiddleware = false;
 		foreach ($frames as $frame) {
 			if ($identifier === null && !($frame['args'][0] ?? null) instanceof ModelIdentifier) {
 				continue;
@@ -185,10 +201,14 @@ final class Watcher
 				$identifier = $frame['args'][0];
 				$restorer = $object !== null && Restorer::is($object) ? $object : $restorer;
 			} elseif ($identifier !== null && $method === 'fire' && $object instanceof Job) {
-				self::$recorded = Restorations::of($object)->add($object, $identifier, $restorer, $owners, $db);
+				$seen = Restorations::of($object);
+				self::$recorded = $seen->add($object, $identifier, $restorer, $owners, $db, $isInMiddleware);
+				self::$skipsLeft = self::MAX_SKIPS;
 				return true;
 			} elseif ($object !== null && self::isUnserializing($object, $method)) {
 				$owners[] = [$object, $frame['args'] ?? []];
+			} elseif ($method === 'dispatchThroughMiddleware') {
+				$isInMiddleware = true;
 			}
 		}
 		return $identifier === null ? false : null;

@@ -22,14 +22,14 @@ final class BeforeLock
 	/** @var WeakMap<Request, self>|null an entry goes with its request */
 	private static ?WeakMap $requests = null;
 
-	/** @var array<string, true> the relations that were loaded with a closure of the application's, by their names */
-	private array $constrained = [];
+	public Constraints $constraints;
 
 	/** @var WeakMap<Model, array<mixed>> the models that a test has brought along, each with its relations */
 	private WeakMap $fromTest;
 
 	private function __construct()
 	{
+		$this->constraints = new Constraints();
 		$this->fromTest = new WeakMap();
 	}
 
@@ -54,9 +54,10 @@ final class BeforeLock
 		QueryHooks::$active[self::class] = static function () use ($before, $reference): void {
 			// The request may have been refused before its lock.
 			if ($reference->get() === app('request')) {
-				$before->noticeQuery();
+				$before->constraints->record(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, 24));
 			} else {
 				unset(QueryHooks::$active[self::class]);
+				$before->constraints = new Constraints();
 			}
 		};
 	}
@@ -65,12 +66,9 @@ final class BeforeLock
 	public static function end(Request $request): self
 	{
 		unset(QueryHooks::$active[self::class]);
-		return self::of($request);
-	}
-
-	public function hasConstraint(string $relation): bool
-	{
-		return isset($this->constrained[$relation]);
+		$before = self::of($request);
+		unset(self::$requests[$request]);
+		return $before;
 	}
 
 	/** Whether a test had the model before its request, and had this very value in the relation if one is named. */
@@ -94,15 +92,6 @@ final class BeforeLock
 			array_map($this->remember(...), $value->getRelations());
 		} elseif ($value instanceof Collection) {
 			array_map($this->remember(...), $value->all());
-		}
-	}
-
-	private function noticeQuery(): void
-	{
-		foreach (Constraints::loadsIn(debug_backtrace(0, 24)) as [, $name, $constraint]) {
-			if ($constraint !== null) {
-				$this->constrained[$name] = true;
-			}
 		}
 	}
 }
