@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\DependencyInjection;
 
-use RedisLock\Symfony\Audit\Settings;
+use RedisLock\Symfony\Config\FailureTransports;
 use RedisLock\Symfony\Messenger\Locking\Readiness;
 use RedisLock\Symfony\Messenger\Requirements;
 use RedisLock\Symfony\Writes\Databases;
@@ -49,9 +49,8 @@ final class DefaultFencingPass implements CompilerPassInterface
 			return;
 		}
 		$container->getDefinition(Requirements::class)->setArgument('$fenceWrites', true);
-		$unprotected = Settings::define($container, 'unprotected', Transports::withoutFailureTransport($container));
 		$container->register(Readiness::class, Readiness::class)
-			->setArguments([new Reference(Databases::class), $unprotected, false])
+			->setArguments([new Reference(Databases::class), new Reference(FailureTransports::class), false])
 			->addTag('kernel.event_listener', ['event' => WorkerStartedEvent::class, 'method' => 'onStart']);
 		$container->findDefinition(MiddlewarePass::UNDECORATED)
 			->setArgument('$readiness', new ServiceClosureArgument(new Reference(Readiness::class)));

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Once;
 
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Symfony\Config\IgnoredLockException;
 use Symfony\Component\Messenger\Exception\UnrecoverableExceptionInterface;
 use Throwable;
 
@@ -20,7 +21,7 @@ final class Refusal extends CannotFenceException implements UnrecoverableExcepti
 	public static function expose(Throwable $problem): Throwable
 	{
 		for ($cause = $problem; $cause !== null; $cause = $cause->getPrevious()) {
-			if ($cause instanceof self) {
+			if ($cause instanceof self || $cause instanceof IgnoredLockException) {
 				return $cause === $problem ? $problem : new self($cause->getMessage(), 0, $problem);
 			}
 		}

@@ -62,6 +62,18 @@ final class LateLockTest extends FenceTestCase
 		$this->assertStringContainsString(self::REMEDY, $line['context']['problem']);
 	}
 
+	public function testItIsOnlyLoggedIfTheRefusalWouldDeleteTheMessageOfTheSender(): void
+	{
+		$settings = ['messenger' => ['failure_transport' => null], 'redislock' => ['fence_writes' => false]];
+		$shop = $this->shop('sqlite', ['middleware' => ['outer']] + $settings);
+		$inner = new Work(static fn (Connection $db) => $db->insert('notes', ['body' => 'ran']));
+		$shop->queue(new Work(static fn () => $shop->dispatch($inner)));
+		$shop->service('outer')->around = static fn (Envelope $envelope, Closure $next): Envelope =>
+			$next($envelope->getMessage() === $inner ? $envelope->with(new LockStamp('a')) : $envelope);
+		$this->assertSame([['handled'], ['ran']], [$shop->consume(), $shop->notes()]);
+		$this->assertSame('warning', $shop->service('logger')->first(self::REMEDY)['level']);
+	}
+
 	public function testADecoratedSyncTransportIsLockedBeforeTheMiddleware(): void
 	{
 		$shop = $this->shop('sqlite', ['middleware' => ['outer'], 'traced' => true]);

@@ -16,6 +16,8 @@ use RedisLock\Symfony\Tests\Fence\App\Codec;
 use RedisLock\Symfony\Tests\Fence\App\FencedWork;
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Worker\Report;
+use ReflectionProperty;
 use RuntimeException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
@@ -123,15 +125,31 @@ final class RequeueTest extends FenceTestCase
 		$this->assertTrue($other->release());
 	}
 
-	public function testAHandlerWhoseDispatchIsRefusedIsNotRepeated(): void
+	#[TestWith([false])]
+	#[TestWith([true])]
+	public function testAHandlerWhoseDispatchIsRefusedIsNotRepeated(bool $isNested): void
 	{
 		$this->start();
-		$this->app->queue(new Work(function (Connection $db): void {
-			self::record($db);
-			$this->app->queue(new FencedWork(), new LockStamp('a'));
-		}));
+		$work = new Work($this->recordAndDropAnOption(...));
+		$this->app->queue($isNested ? new Work(fn () => $this->app->dispatch($work)) : $work);
 		$this->assertSame([['IgnoredLockException'], ['done']], [$this->work(), $this->app->notes()]);
 		$this->assertNotNull($this->app->service('logger')->first('will be sent to the failure transport'));
+	}
+
+	public function testWithoutAFailureTransportThatDispatchIsOnlyLogged(): void
+	{
+		(new ReflectionProperty(Report::class, 'made'))->setValue(null, []);
+		$settings = ['messenger' => ['failure_transport' => null], 'redislock' => ['fence_writes' => false]];
+		$this->app = $this->shop('sqlite', $settings);
+		$this->app->queue(new Work($this->recordAndDropAnOption(...)));
+		$this->assertSame([['handled', 'handled'], ['done']], [$this->work(), $this->app->notes()]);
+		$this->assertNotNull($this->app->service('logger')->first('option ttl is ignored'));
+	}
+
+	private function recordAndDropAnOption(Connection $db): void
+	{
+		self::record($db);
+		$this->app->queue(new FencedWork(), new LockStamp('a'));
 	}
 
 	private function start(array $messenger = [], int $retries = 1): void

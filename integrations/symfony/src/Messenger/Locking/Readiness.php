@@ -8,7 +8,7 @@ use Doctrine\DBAL\Driver\Exception as DriverException;
 use Doctrine\DBAL\Exception as DbalException;
 use LogicException;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Symfony\Audit\Settings;
+use RedisLock\Symfony\Config\FailureTransports;
 use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Symfony\Writes\DbalFence;
 use Symfony\Component\Messenger\Envelope;
@@ -30,13 +30,10 @@ final class Readiness
 	/** @var array<string, array<string, mixed>> the parameters with which each connection has last had the table */
 	private array $checked = [];
 
-	/**
-	 * @param Settings $unprotected the DSN of each transport that has no failure transport and is none itself, by name
-	 * @param bool $isNeeded the container knows of a locked message, or of code that uses Fenced or Once
-	 */
+	/** @param bool $isNeeded the container knows of a locked message, or of code that uses Fenced or Once */
 	public function __construct(
 		private readonly Databases $databases,
-		private readonly Settings $unprotected,
+		private readonly FailureTransports $failureTransports,
 		private readonly bool $isNeeded,
 	) {
 	}
@@ -60,9 +57,7 @@ final class Readiness
 	{
 		array_map($this->requireTable(...), $this->databases->names);
 		foreach ($transports as $name) {
-			$dsn = $this->unprotected->get($name);
-			// These two stand in for a queue in development and tests, and keep no message anyway.
-			if (is_string($dsn) && preg_match('~^(sync|in-memory)://~', $dsn) !== 1) {
+			if ($this->failureTransports->isMissingFor($name)) {
 				throw new LogicException("The transport \"$name\" has no failure transport, so Messenger would delete "
 					. 'a message whose writes are refused. Set framework.messenger.failure_transport. If your broker '
 					. 'keeps rejected messages itself, set redislock.fence_writes to true instead.');

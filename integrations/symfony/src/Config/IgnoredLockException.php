@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Messenger;
+namespace RedisLock\Symfony\Config;
 
 use LogicException;
 use Symfony\Component\Messenger\Exception\UnrecoverableExceptionInterface;
