@@ -62,7 +62,7 @@ final class Unflushed
 			return [];
 		}
 		$fields = [];
-		foreach ($unit->getOriginalEntityData($entity) as $field => $loaded) {
+		foreach (self::originalData($manager, $entity) as $field => $loaded) {
 			// The original data also has the join columns.
 			if (!isset($class->fieldMappings[$field]) && !isset($class->associationMappings[$field])) {
 				continue;
@@ -76,6 +76,26 @@ final class Unflushed
 			}
 		}
 		return $fields;
+	}
+
+	/**
+	 * Returns Doctrine's original data with the entity's collections. Doctrine drops those when a listener changes the
+	 * entity during a flush, for example to set a timestamp.
+	 *
+	 * @return array<string, mixed>
+	 */
+	public static function originalData(EntityManagerInterface $manager, object $entity): array
+	{
+		$class = $manager->getClassMetadata($entity::class);
+		$original = $manager->getUnitOfWork()->getOriginalEntityData($entity);
+		// A proxy that is not loaded yet has no data.
+		foreach ($original === [] ? [] : array_diff_key($class->associationMappings, $original) as $field => $_) {
+			$items = $class->isCollectionValuedAssociation($field) ? $class->getFieldValue($entity, $field) : null;
+			if ($items instanceof PersistentCollection && $items->getOwner() === $entity) {
+				$original[$field] = $items;
+			}
+		}
+		return $original;
 	}
 
 	/**

@@ -33,12 +33,12 @@ abstract class ShapesTestCase extends FenceTestCase
 		parent::tearDown();
 	}
 
-	protected function shapes(string $driver = 'sqlite'): Shop
+	protected function shapes(string $driver = 'sqlite', array $settings = []): Shop
 	{
 		if (!Type::hasType('salted')) {
 			Type::addType('salted', Salted::class);
 		}
-		$shop = $this->current = $this->shop($driver);
+		$shop = $this->current = $this->shop($driver, $settings);
 		if ($driver === 'sqlite') {
 			$shop->other->exec('PRAGMA foreign_keys = ON');
 		}
