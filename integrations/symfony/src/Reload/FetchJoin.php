@@ -33,7 +33,8 @@ final class FetchJoin
 		}
 		// The aliases of the members, and of the outer joins that depend on them.
 		$aliases = [];
-		foreach (array_merge(...array_column($select->fromClause->identificationVariableDeclarations, 'joins')) as $join) {
+		$joins = array_column($select->fromClause->identificationVariableDeclarations, 'joins');
+		foreach (array_merge(...$joins) as $join) {
 			$target = $join->joinAssociationDeclaration;
 			$isMember = $target instanceof JoinAssociationDeclaration
 				&& $target->joinAssociationPathExpression->associationField === $field

@@ -66,7 +66,7 @@ final class Members
 	}
 
 	/**
-	 * A search by IDs ignores indexBy, may come from the second-level cache, and does not convert a list of a custom type.
+	 * A search by IDs ignores indexBy, may come from the second-level cache, and converts no list of a custom type.
 	 *
 	 * @param PersistentCollection<array-key, object> $items
 	 */

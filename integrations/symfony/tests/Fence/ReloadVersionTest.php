@@ -107,6 +107,13 @@ final class ReloadVersionTest extends ShapesTestCase
 		$this->assertConflict(fn () => $this->app->handle($sign, Shop::stamp('contract:1')));
 	}
 
+	public function testAHandlerThatLeavesTheFlushToItsSenderCannotPayAgain(): void
+	{
+		$this->start();
+		$this->app->handle(fn () => $this->pay($this->invoice()), Shop::stamp('invoice:A-41'));
+		$this->assertConflict($this->app->entities->flush(...));
+	}
+
 	public function testASenderMayWriteAfterAHandlerThatHasOnlyChecked(): void
 	{
 		$this->start();
