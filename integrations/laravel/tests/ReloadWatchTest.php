@@ -77,6 +77,13 @@ final class ReloadWatchTest extends DatabaseTestCase
 		$this->assertSame([10, 10], array_column($seen->all(), 'n'));
 	}
 
+	public function testEachPropertyIsReloadedOnItsOwnConnection(): void
+	{
+		$pair = new TwoCounters(Counter::on('second')->find(1), Counter::find(1)->setConnection(null));
+		$seen = $this->seenAfter($pair, self::INCREMENT);
+		$this->assertSame([10, 10], [$seen->first->n, $seen->second->n]);
+	}
+
 	public function testAPivotWithoutAnId(): void
 	{
 		$this->write('CREATE TABLE links (a INT, b INT, n INT); INSERT INTO links VALUES (1, 1, 0), (1, 2, 5)');
@@ -293,6 +300,15 @@ class Emptying
 	public function __wakeup(): void
 	{
 		$this->carrier->counter = null;
+	}
+}
+
+class TwoCounters
+{
+	use SerializesModels;
+
+	public function __construct(public Counter $first, public Counter $second)
+	{
 	}
 }
 

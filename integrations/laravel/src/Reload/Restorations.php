@@ -19,6 +19,9 @@ use WeakReference;
  */
 final class Restorations
 {
+	/** The last job is often still in memory, and the search for finished ones costs a backtrace. */
+	private const FEW_JOBS = 4;
+
 	/** @var WeakMap<Job, self>|null an entry goes with its job, or in forgetFinished() */
 	private static ?WeakMap $jobs = null;
 
@@ -43,7 +46,7 @@ final class Restorations
 	public static function of(Job $queued): self
 	{
 		$jobs = self::$jobs ??= new WeakMap();
-		if (!isset($jobs[$queued])) {
+		if (count($jobs) >= self::FEW_JOBS && !isset($jobs[$queued])) {
 			self::forgetFinished($jobs);
 		}
 		return $jobs[$queued] ??= new self();
@@ -114,6 +117,10 @@ final class Restorations
 		$last = null;
 		foreach ($owners[0][1][0] as $variable => $value) {
 			if ($value instanceof ModelIdentifier && $value->class !== null && Restorer::has($restorer, $variable)) {
+				if ($value->connection !== $identifier->connection) {
+					// Only its own restoration shows where that connection leads.
+					return null;
+				}
 				$this->all[spl_object_id($value)] ??= $make($value);
 				$last = $variable;
 			}
