@@ -1,0 +1,38 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock;
+
+use RedisLock\Polyfill\Place;
+
+/**
+ * The part of the extension's class that the Composer packages use. The rest serves the CLI, which needs the extension.
+ *
+ * @internal
+ */
+final class Internal
+{
+	/**
+	 * @return array{
+	 *     servers: non-empty-list<string>,
+	 *     prefix: string,
+	 *     connect_timeout: float,
+	 *     timeout: float,
+	 *     retry_for: float,
+	 *     persistent: bool,
+	 * }
+	 */
+	public static function settings(Client $client): array
+	{
+		$place = Place::of($client);
+		return [
+			'servers' => [explode('://', $place->server->dsn->display, 2)[1]],
+			'prefix' => $place->prefix,
+			'connect_timeout' => $place->server->connectTimeout,
+			'timeout' => $place->server->timeout,
+			'retry_for' => $place->retryFor,
+			'persistent' => false,
+		];
+	}
+}
