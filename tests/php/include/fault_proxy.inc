@@ -221,6 +221,11 @@ final class FaultProxy
 		if (isset($with['script']) && on_polyfill()) {
 			$with['script'] = RedisLock\Polyfill\Envelope::around($with['script']);
 		}
+		if ($do === 'cut' && on_polyfill()) {
+			// Let the client begin to read first. If phpredis 5 finds the connection closed between its write and its
+			// read, it reconnects, and waits its whole timeout for a reply on the new connection.
+			$with['ms'] = 5;
+		}
 		$caller = debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, 2)[1];
 		$with['source'] = "$where $on, $do, " . basename($caller['file'] ?? '') . ':' . ($caller['line'] ?? '');
 		$this->ask('rule', where: $where, on: $on, do: $do, skip: $skip, times: $times, contains: $contains, with: $with);

@@ -613,6 +613,8 @@ final class Proxy
 			$parcel->heldAs = ++$this->heldCount;
 		} elseif ($parcel->do === 'delay') {
 			$parcel->due = $this->now() + $parcel->with['ms'] / 1000;
+		} elseif ($parcel->do === 'cut') {
+			$parcel->due = $this->now() + ($parcel->with['ms'] ?? 0) / 1000;
 		}
 	}
 
