@@ -24,8 +24,8 @@ use LogicException;
 use PHPUnit\Framework\Attributes\TestWith;
 use Random\Engine\Mt19937;
 use Random\Randomizer;
+use RedisLock\Laravel\Cache\Fences;
 use RedisLock\Laravel\FencedRoute;
-use RedisLock\Laravel\Fences;
 use RedisLock\Laravel\Tests\Support\RouteTestCase;
 
 /** Where FencedRoute runs among the other middleware, and which orders it refuses. */

@@ -7,7 +7,7 @@ namespace RedisLock\Laravel\Tests;
 use Illuminate\Cache\CacheLock;
 use Illuminate\Cache\FileStore;
 use Illuminate\Filesystem\Filesystem;
-use RedisLock\Laravel\LocalFence;
+use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
 
 /** Laravel's base class of locks has a refresh() method that only throws, or none at all in older versions. */

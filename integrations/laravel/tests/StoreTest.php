@@ -7,7 +7,7 @@ use Illuminate\Support\Facades\Artisan;
 use Illuminate\Support\Facades\Cache;
 use LogicException;
 use PHPUnit\Framework\Attributes\DataProvider;
-use RedisLock\Laravel\LockStores;
+use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
 

@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests;
 
 use PHPUnit\Framework\Attributes\DataProvider;
-use RedisLock\Laravel\Extension;
+use RedisLock\Laravel\Config\Extension;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 use RedisLock\Tests\Support\Php;

@@ -5,8 +5,8 @@ namespace RedisLock\Laravel\Console;
 
 use Illuminate\Console\Command;
 use Illuminate\Support\Facades\DB;
+use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Config\Settings;
-use RedisLock\Laravel\LockStores;
 use RedisLock\Laravel\Writes\ConnectionName;
 use RedisLock\Laravel\Writes\PdoSwitch;
 use RedisLock\Pdo\Writes\IdCommand;

@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Routing;
 
 use Closure;
-use RedisLock\Laravel\Middleware\Callback;
+use RedisLock\Laravel\Locking\Callback;
 use Throwable;
 
 /**

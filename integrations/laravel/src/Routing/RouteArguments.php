@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Routing;
 
 use InvalidArgumentException;
-use RedisLock\Laravel\Extension;
+use RedisLock\Laravel\Config\Extension;
 use RedisLock\Worker\Printable;
 
 /**

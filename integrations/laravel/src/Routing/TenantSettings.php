@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Routing;
 
 use LogicException;
-use RedisLock\Laravel\LockStores;
-use RedisLock\Laravel\Store;
+use RedisLock\Laravel\Cache\LockStores;
+use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Writes\ConnectionName;
 use RedisLock\Laravel\Writes\Databases;
 

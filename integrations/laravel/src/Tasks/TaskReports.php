@@ -9,7 +9,7 @@ use Illuminate\Console\CommandMutex as CommandMutexContract;
 use Illuminate\Console\Scheduling\Event;
 use Illuminate\Console\Scheduling\Schedule;
 use Illuminate\Contracts\Queue\Job;
-use RedisLock\Laravel\Locks\TaskLease;
+use RedisLock\Laravel\Cache\TaskLease;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Worker\Report;
 

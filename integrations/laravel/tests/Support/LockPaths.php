@@ -22,8 +22,8 @@ use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\Exceptions;
 use Illuminate\Support\Facades\Route;
 use RedisLock\Client;
+use RedisLock\Laravel\Cache\Repository;
 use RedisLock\Laravel\Fenced;
-use RedisLock\Laravel\Repository;
 
 /** Each way in which an application takes a lock. A lock has no TTL of its own unless Laravel always gives it one. */
 final class LockPaths

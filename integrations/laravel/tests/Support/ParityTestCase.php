@@ -6,7 +6,7 @@ namespace RedisLock\Laravel\Tests\Support;
 use Closure;
 use Illuminate\Cache\RedisStore;
 use Illuminate\Support\Facades\Cache;
-use RedisLock\Laravel\Store;
+use RedisLock\Laravel\Cache\Store;
 use Throwable;
 
 /** Runs a scenario twice, on Laravel's Redis driver and on ours. Workers use the same driver as the test. */

@@ -1,0 +1,307 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Boot;
+
+use Closure;
+use Illuminate\Bus\Dispatcher as Bus;
+use Illuminate\Console\Events\CommandStarting;
+use Illuminate\Console\Events\ScheduledTaskFinished;
+use Illuminate\Console\Events\ScheduledTaskStarting;
+use Illuminate\Contracts\Events\Dispatcher;
+use Illuminate\Contracts\Queue\Job;
+use Illuminate\Database\Events\ConnectionEvent;
+use Illuminate\Database\Events\TransactionCommitted;
+use Illuminate\Database\Events\TransactionRolledBack;
+use Illuminate\Http\Request;
+use Illuminate\Queue\CallQueuedHandler;
+use Illuminate\Queue\Console\ClearCommand;
+use Illuminate\Queue\Events\JobAttempted;
+use Illuminate\Queue\Events\JobExceptionOccurred;
+use Illuminate\Queue\Events\JobFailed;
+use Illuminate\Queue\Events\JobPopping;
+use Illuminate\Queue\Events\JobProcessed;
+use Illuminate\Queue\Events\JobProcessing;
+use Illuminate\Queue\Events\JobQueued;
+use Illuminate\Queue\Events\JobQueueing;
+use Illuminate\Queue\Events\JobRetryRequested;
+use Illuminate\Queue\Events\JobTimedOut;
+use Illuminate\Queue\Events\WorkerStarting;
+use Illuminate\Queue\Events\WorkerStopping;
+use Illuminate\Queue\Jobs\SyncJob;
+use Illuminate\Queue\Queue;
+use Illuminate\Queue\TimeoutExceededException;
+use Illuminate\Queue\Worker;
+use Illuminate\Routing\Events\RouteMatched;
+use Illuminate\Routing\Middleware\SubstituteBindings;
+use Illuminate\Routing\Router;
+use RedisLock\Laravel\Cache\AnyStore;
+use RedisLock\Laravel\Cache\Fences;
+use RedisLock\Laravel\Cache\LiveLocks;
+use RedisLock\Laravel\Cache\TaskLease;
+use RedisLock\Laravel\Checkpoint\Transactions;
+use RedisLock\Laravel\Console\ClearingQueueManager;
+use RedisLock\Laravel\FencedRoute;
+use RedisLock\Laravel\Jobs\SkippedMiddleware;
+use RedisLock\Laravel\Once\AfterCommit;
+use RedisLock\Laravel\Queue\JobRun;
+use RedisLock\Laravel\Queue\JobsTable;
+use RedisLock\Laravel\Queue\WorkerTimeout;
+use RedisLock\Laravel\Reload\StaleModelException;
+use RedisLock\Laravel\Reload\Watcher;
+use RedisLock\Laravel\Requeueing\Contention;
+use RedisLock\Laravel\Routing\BeforeLock;
+use RedisLock\Laravel\Routing\Placement;
+use RedisLock\Laravel\Routing\RouteUsers;
+use RedisLock\Laravel\Support\CallStack;
+use RedisLock\Laravel\Support\Environment;
+use RedisLock\Laravel\Support\Mock;
+use RedisLock\Laravel\Support\Reporter;
+use RedisLock\Laravel\Tasks\EventMutex;
+use RedisLock\Laravel\Tasks\TaskReports;
+use RedisLock\Laravel\Unique\UniqueJobs;
+use RedisLock\Laravel\Writes\CallbackWatcher;
+use RedisLock\Laravel\Writes\FencedPdo;
+use RedisLock\Laravel\Writes\FencedWrites;
+use RedisLock\Pdo\Writes\UnfinishedException;
+use ReflectionProperty;
+
+/**
+ * Follows the events of the queue, the scheduler and the router. Each listener asks the current container for its
+ * service, because Octane and an application's tests replace the container.
+ *
+ * @internal
+ */
+final class Listeners
+{
+	public static function register(Dispatcher $events): void
+	{
+		self::forgetEarlierTest();
+		self::uniqueJobs($events);
+		self::timeouts($events);
+		self::afterOtherListeners($events);
+		$events->listen(JobRetryRequested::class, static fn (JobRetryRequested $event) => Contention::reset($event));
+		self::jobRuns($events);
+		$events->listen(ScheduledTaskFinished::class, static function (ScheduledTaskFinished $event): void {
+			if ($event->task->withoutOverlapping && $event->task->mutex instanceof EventMutex) {
+				$event->task->mutex->detach($event->task);
+			}
+		});
+		$events->listen(TransactionCommitted::class, static function (TransactionCommitted $event): void {
+			if (!FencedWrites::isUsed()) {
+				return;
+			}
+			CallbackWatcher::afterCommit($event->connection);
+			$pdo = $event->connection->getRawPdo();
+			if ($pdo instanceof FencedPdo) {
+				$pdo->commits->reported();
+			}
+		});
+		self::once($events);
+		self::ignoredTaskLease($events);
+		$events->listen(RouteMatched::class, self::placeRouteLock(...));
+		// The handler starts the reload's watch too, because Event::fake() and Job::fire() announce no job.
+		app()->extend(CallQueuedHandler::class, static fn ($handler) => tap($handler, Watcher::start(...)));
+		if (app()->runningInConsole()) {
+			// Only a test has a user before its request.
+			app()->rebinding('request', static function ($app, mixed $request): void {
+				if ($request instanceof Request && $app->resolved('auth')) {
+					BeforeLock::rememberUsers($request, RouteUsers::usersOfGuards());
+				}
+			});
+		}
+	}
+
+	/** Every job passes this pipe, so it loads no class of ours unless Laravel may have skipped the job's middleware. */
+	public static function addPipe(Bus $bus): void
+	{
+		$pipe = static function (mixed $job, Closure $next): mixed {
+			$hasMiddleware = is_object($job) && (method_exists($job, 'middleware') || !empty($job->middleware));
+			$queued = $hasMiddleware ? $job->job ?? null : false;
+			$isDirect = $queued === null || ($queued instanceof SyncJob && $queued->getRawBody() === '[]');
+			return $isDirect ? SkippedMiddleware::run($job, $next) : $next($job);
+		};
+		// Go first, so that the lock surrounds a pipe's transaction. The bus has no method that adds a pipe.
+		$bus->pipeThrough([$pipe, ...(new ReflectionProperty(Bus::class, 'pipes'))->getValue($bus)]);
+	}
+
+	/**
+	 * Listens for an event of a queue's job. An application may test its own listener with any object as the job.
+	 *
+	 * @param string|list<string> $names
+	 */
+	private static function onJob(Dispatcher $events, string|array $names, Closure $listener): void
+	{
+		$events->listen($names, static function (mixed $event) use ($listener): void {
+			if ($event->job instanceof Job) {
+				$listener($event);
+			}
+		});
+	}
+
+	/** Every request passes here, so this loads no class of ours unless the route has a lock. */
+	private static function placeRouteLock(RouteMatched $event): void
+	{
+		$router = app('router');
+		if (!$router instanceof Router || Mock::is($router)) {
+			return;
+		}
+		// Edit the router's priority list directly. The kernel's method would also reset the middleware groups, and so
+		// remove what other providers have added to them.
+		$place = array_search(SubstituteBindings::class, array_values($router->middlewarePriority), true);
+		if ($place !== false && !in_array(FencedRoute::class, $router->middlewarePriority, true)) {
+			array_splice($router->middlewarePriority, $place, 0, FencedRoute::class);
+		}
+		// Refuse a changed order before any middleware runs in it. FencedRoute checks again, and then also sees nested
+		// groups and the controller's middleware. If we gathered those here, the route would ignore the middleware that
+		// later listeners add.
+		$listed = array_filter((array) $event->route->middleware(), is_string(...));
+		$aliases = $router->getMiddleware();
+		foreach ($listed as $name) {
+			foreach ($router->getMiddlewareGroups()[$name] ?? [$name] as $one) {
+				$class = is_string($one) ? explode(':', $one)[0] : '';
+				if (($aliases[$class] ?? $class) === FencedRoute::class) {
+					(new Placement(FencedRoute::class))->refuseReordering($event->route, $listed);
+					BeforeLock::begin($event->request);
+					return;
+				}
+			}
+		}
+	}
+
+	/** Wildcard listeners run last. Keep to one, because Laravel compares every new event name with each of them. */
+	private static function afterOtherListeners(Dispatcher $events): void
+	{
+		$events->listen('Illuminate\Queue\Events\Job*', static fn (string $name) => match ($name) {
+			// The other listeners' queries would end the watch, because no job is running yet.
+			JobProcessing::class => Watcher::start(),
+			// By now, the worker has written to failed_jobs.
+			JobFailed::class => Transactions::reopen(),
+			default => null,
+		});
+	}
+
+	private static function uniqueJobs(Dispatcher $events): void
+	{
+		$jobs = static fn (): UniqueJobs => app(UniqueJobs::class);
+		Queue::createPayloadUsing(static fn ($connection, $queue, array $payload): array =>
+			app()->bound(UniqueJobs::class) ? $jobs()->payload($payload, $connection, $queue) : []);
+		$events->listen(JobQueueing::class, static fn (JobQueueing $event) =>
+			is_object($event->job) ? $jobs()->pushing($event->job, (int) $event->delay) : null);
+		$events->listen(JobQueued::class, static fn (JobQueued $event) =>
+			is_object($event->job) ? $jobs()->queued($event->job) : null);
+		self::onJob($events, JobProcessing::class, static fn (JobProcessing $event) => $jobs()->begin($event->job));
+		self::onJob($events, JobProcessed::class, static fn (JobProcessed $event) => $jobs()->end($event->job));
+		self::onJob($events, JobExceptionOccurred::class, static fn (JobExceptionOccurred $event) =>
+			$jobs()->exception($event->job));
+		self::onJob($events, JobFailed::class, static function (JobFailed $event) use ($jobs): void {
+			$lock = $jobs()->unstarted->takeLockOf($event->job);
+			if ($lock !== null) {
+				// A worker that is about to kill itself must not wait for a stalled Redis.
+				$mayRetry = !$event->exception instanceof TimeoutExceededException;
+				rescue(static fn () => (new AnyStore($mayRetry))->release(...$lock));
+			}
+			$jobs()->failed($event->job);
+		});
+		$ended = static fn (ConnectionEvent $event) => app()->resolved(UniqueJobs::class)
+			? $jobs()->uncommitted->transactionEnded($event->connection, $event instanceof TransactionCommitted)
+			: null;
+		$events->listen([TransactionCommitted::class, TransactionRolledBack::class], $ended);
+		app()->terminating(static fn () => app()->resolved(UniqueJobs::class) ? $jobs()->releaseUnqueued() : null);
+		foreach ([ClearCommand::class, 'Laravel\Horizon\Console\ClearCommand'] as $command) {
+			app()->bindMethod("$command@handle", static fn ($command, $app) =>
+				ClearingQueueManager::run($command, $app));
+		}
+	}
+
+	private static function timeouts(Dispatcher $events): void
+	{
+		$worker = app()->instance(WorkerTimeout::class, new WorkerTimeout());
+		self::onJob($events, JobTimedOut::class, static function (JobTimedOut $event) use ($worker): void {
+			// @phpstan-ignore-next-line Laravel 13 has this property
+			if (!(Worker::$killOnTimeout ?? true)) {
+				// Laravel 13 throws into the job instead. The job may catch that and go on, so it keeps its locks.
+				return;
+			}
+			// The worker kills itself next, by a signal that leaves no time for anything else.
+			Fences::releaseAll();
+			app(LiveLocks::class)->releaseAll();
+			// The alarm has gone off, so it does not limit the listeners that follow.
+			$worker->end($event->job);
+		});
+		// Laravel 11 has no such event. There the timeout of a worker is not known, only that of a job.
+		$events->listen(WorkerStarting::class, static function (WorkerStarting $event) use ($worker): void {
+			$worker->option = $worker->lastOption = (int) $event->workerOptions->timeout;
+		});
+		$events->listen(WorkerStopping::class, static function () use ($worker): void {
+			$worker->option = null;
+		});
+		self::onJob($events, JobProcessing::class, static fn (JobProcessing $event) => $worker->begin($event->job));
+		// Not JobProcessed: the alarm also covers that event's listeners and the job's deferred callbacks.
+		self::onJob($events, JobAttempted::class, static fn (JobAttempted $event) => $worker->end($event->job));
+	}
+
+	/** These tasks may take their locks without calling any of our code. */
+	private static function ignoredTaskLease(Dispatcher $events): void
+	{
+		// Every job and command passes here, so this keeps the real repository instead of calling a test's mock of it.
+		$config = config();
+		$isOn = static fn (): bool => $config->get('redislock.task_lease') !== null && TaskLease::isOn();
+		$report = static fn (Closure $find) => Reporter::log(rescue($find, null, false));
+		$events->listen(
+			ScheduledTaskStarting::class,
+			static function (ScheduledTaskStarting $event) use ($isOn, $report): void {
+				if ($isOn()) {
+					$report(static fn () => TaskReports::ofScheduledTask($event->task));
+				}
+			},
+		);
+		$events->listen(CommandStarting::class, static function (CommandStarting $event) use ($isOn, $report): void {
+			if ($isOn() && $event->input->hasParameterOption('--isolated')) {
+				$report(TaskReports::ofCommandMutex(...));
+			}
+		});
+		self::onJob($events, JobProcessing::class, static function (JobProcessing $event) use ($isOn, $report): void {
+			if ($isOn()) {
+				$report(static fn () => TaskReports::ofJob($event->job));
+			}
+		});
+	}
+
+	private static function once(Dispatcher $events): void
+	{
+		$events->listen(JobQueued::class, static fn (JobQueued $event) => CallbackWatcher::afterPush($event));
+		app()->terminating(static fn () => FencedWrites::isUsed() ? AfterCommit::settleAll() : null);
+	}
+
+	/** Some state is static, because a job can replace the container. In a test suite, it would outlive its test. */
+	private static function forgetEarlierTest(): void
+	{
+		// An application that boots inside a job, as for config:cache, does not begin another test.
+		if (Environment::isTest() && CallStack::find(Job::class, 'fire') === null) {
+			AfterCommit::forgetAll();
+			JobRun::forgetAll();
+			Transactions::forgetAll();
+		}
+	}
+
+	private static function jobRuns(Dispatcher $events): void
+	{
+		self::onJob($events, JobProcessing::class, static fn (JobProcessing $event) => JobRun::begin($event->job));
+		self::onJob($events, [JobProcessed::class, JobExceptionOccurred::class], self::endJob(...));
+		self::onJob($events, JobAttempted::class, static fn (JobAttempted $event) => JobRun::finish($event));
+		$events->listen(JobPopping::class, static fn (JobPopping $event) =>
+			JobsTable::beforePoll($event->connectionName));
+	}
+
+	private static function endJob(JobProcessed|JobExceptionOccurred $event): void
+	{
+		JobRun::end($event->job);
+		$problem = $event->exception ?? null;
+		$isFinal = $problem instanceof UnfinishedException || $problem instanceof StaleModelException;
+		if ($isFinal && !$event->job->isDeletedOrReleased()) {
+			// Each retry would meet the same mark or model, and a job without a limit of tries would never end.
+			$event->job->fail($problem);
+		}
+	}
+}

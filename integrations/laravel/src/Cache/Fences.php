@@ -1,0 +1,260 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Cache;
+
+use Illuminate\Events\CallQueuedListener;
+use LogicException;
+use RedisLock\Laravel\Config\Extension;
+use RedisLock\Laravel\Config\Settings;
+use RedisLock\LostException;
+use RedisLock\Mutex;
+use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Semaphore;
+use RedisLock\Worker\Cause;
+use RedisLock\Worker\Printable;
+use RedisLock\Worker\Retry;
+use Throwable;
+use WeakMap;
+
+/**
+ * The locks of the jobs that are running in this process. They are kept beside the job and not in it, so that they are
+ * never serialized with it.
+ *
+ * @internal
+ */
+final class Fences
+{
+	/** Instead of the name of a lock, for a test of a job whose middleware does not say it. */
+	private const ANY = '';
+
+	/** @var WeakMap<object, array<string, Mutex|LocalFence>>|null job => name => lock, the innermost last */
+	private static ?WeakMap $locks = null;
+
+	/** @var WeakMap<Mutex|LocalFence, Claim|string|null>|null until a lock has a claim: its prefix in the fence table */
+	private static ?WeakMap $claims = null;
+
+	/** Before the lock is taken, so that there is no moment in which it is held and nobody knows it. */
+	public static function add(object $job, string $name, Mutex|LocalFence $lock, ?string $prefix = null): void
+	{
+		self::$claims ??= new WeakMap();
+		self::$claims[$lock] = $prefix;
+		self::$locks ??= new WeakMap();
+		// What a test has given is over.
+		self::$locks[$job] = array_diff_key(self::$locks[$job] ?? [], [self::ANY => null, $name => null]) + [$name => $lock];
+	}
+
+	/**
+	 * Gives a job its fence in a unit test, where no middleware does it. Without a name: for each lock of its middleware.
+	 *
+	 * @param array<string, int|null> $limits those locks, each with its atMost()
+	 */
+	public static function give(object $job, ?string $name, ?int $fence, array $limits): void
+	{
+		self::$locks ??= new WeakMap();
+		foreach ($name === null ? array_keys($limits) ?: [self::ANY] : [$name] as $one) {
+			$lock = new LocalFence(new ArrayStore(), (string) $one, Extension::MAX_TTL, $limits[$one] ?? null, $fence);
+			$lock->isGiven = true;
+			$lock->acquire();
+			self::$locks[$job] = [$one => $lock] + (self::$locks[$job] ?? []);
+		}
+	}
+
+	/** For a test that calls handle() itself: the claim that withFence() has given, or else a new one. */
+	public static function inTest(object $job, string $name): Claim
+	{
+		$lock = self::$locks[$job][$name] ?? new LocalFence(new ArrayStore(), $name, Extension::MAX_TTL);
+		if ($lock->fence() === null) {
+			$lock->acquire();
+		}
+		return self::claim($lock, $name);
+	}
+
+	/** Ends what add() has begun. */
+	public static function remove(object $job, string $name): void
+	{
+		$locks = self::$locks[$job] ?? [];
+		$claim = isset($locks[$name]) ? self::$claims[$locks[$name]] ?? null : null;
+		if ($claim instanceof Claim) {
+			// Its stack trace leads back to the lock, and would keep that and a database connection alive.
+			$claim->refusal = null;
+		}
+		unset($locks[$name]);
+		if ($locks === []) {
+			unset(self::$locks[$job]);
+		} else {
+			self::$locks[$job] = $locks;
+		}
+	}
+
+	/**
+	 * The job is done by then, so it has no say in this any more.
+	 *
+	 * @param float $lease in seconds, as the job took it
+	 * @param float $worked the seconds for which the job has run under the lock
+	 * @param bool $told the job has failed because it lost the lock
+	 * @param float $minHold as for GuardedMutex::release()
+	 * @param Retry|null $retry null: do not wait for a stalled Redis
+	 * @param 'job'|'callback' $work what the reports call the code that held the lock
+	 * @return bool whether the release has found the lock lost
+	 */
+	public static function giveBack(
+		Mutex|LocalFence $lock,
+		string $name,
+		float $lease = 0,
+		float $worked = 0,
+		bool $told = false,
+		float $minHold = 0.0,
+		?Retry $retry = null,
+		string $work = 'job',
+	): bool {
+		try {
+			$inTime = $lock->isHeld();
+			// Only the lock knows whether its lease expired or a renewal found it gone.
+			$reason = !$inTime && !$told && (Extension::renews() || $worked < $lease) ? Cause::ofLoss($lock) : null;
+			if ($lock instanceof LocalFence && $worked < $lease) {
+				$reason = 'it was released by force, or a test has let it expire';
+			}
+			$release = static fn (): bool => $minHold > 0 ? $lock->release(minHold: $minHold) : $lock->release();
+			$released = $retry === null ? $release() : $retry->release($release, $inTime, $lock->isHeld(...));
+			if (!$released && $lock instanceof LocalFence && !$lock->store instanceof ArrayStore) {
+				report(
+					Printable::text("The lock \"$name\" was lost before the $work was done: this cache store, ")
+						. 'which is only allowed for local development, does not renew locks',
+				);
+			} elseif (!$released && !$told) {
+				report(new LostException(Printable::text("The lock \"$name\" was lost before the $work was done: " . ($inTime
+					? 'its lease had not expired, so it was released by force or Redis lost it '
+						. '(run "redislock doctor" to check the server)'
+					: lcfirst($reason ?? self::whyExpired($worked, $lease, $work)))
+					. '. Another ' . ($work === 'job' ? 'job' : 'holder') . ' may have run at the same time. '
+					. 'Only database writes that check the fencing token are safe')));
+			}
+			return !$released;
+		} catch (Throwable $problem) {
+			// Whether the job has failed is not a matter of its lock. The lease will end.
+			report($problem);
+			return false;
+		}
+	}
+
+	/** @throws LogicException if the job has no such lock now */
+	public static function of(object $job, ?string $name): Mutex|LocalFence
+	{
+		$locks = self::locksOf($job);
+		if ($name !== null) {
+			return $locks[$name] ?? $locks[self::ANY] ?? throw new LogicException(sprintf(
+				'%s does not hold the lock "%s". Add new Fenced(\'%2$s\') to its middleware, and use the lock only '
+					. 'while handle() runs. In a test that calls handle() directly, call withFence() first',
+				$job::class,
+				Printable::text($name),
+			));
+		}
+		return match (count($locks)) {
+			0 => throw new LogicException(sprintf(
+				'%s has no fencing token. Add the Fenced middleware, and use the token only while handle() runs. '
+					. 'In a test that calls handle() directly, call withFence() first',
+				$job::class,
+			)),
+			1 => reset($locks),
+			default => throw new LogicException(sprintf(
+				'%s holds several locks, so you must pass one of their names: %s',
+				$job::class,
+				Printable::text(implode(', ', array_keys($locks))),
+			)),
+		};
+	}
+
+	/**
+	 * The fences by which a database can tell late jobs: those of all locks that the job does not share with others.
+	 *
+	 * @return list<Claim>
+	 * @throws LogicException if there is none
+	 */
+	public static function exclusive(object $job): array
+	{
+		$locks = array_filter(self::locksOf($job), static fn (Mutex|LocalFence $lock) => !self::isShared($lock));
+		$locks !== [] || throw new LogicException(sprintf(
+			'%s has no fencing token for the database. Add the Fenced middleware without atMost(), and use the token '
+				. 'only while handle() runs. In a test that calls handle() directly, call withFence() first',
+			$job::class,
+		));
+		return array_map(self::claim(...), $locks, array_map(strval(...), array_keys($locks)));
+	}
+
+	/** The same object for as long as the job has the lock, so that a connection claims only once. */
+	public static function claim(Mutex|LocalFence $lock, string $name): Claim
+	{
+		self::$claims ??= new WeakMap();
+		$known = self::$claims[$lock] ?? null;
+		if ($lock instanceof LocalFence) {
+			// Rows of their own, so that the fences of a laptop's clock and those of Redis never refuse each other.
+			$name .= $lock->store instanceof ArrayStore ? '' : ' (local)';
+			$known ??= Settings::isOn('fence_by_prefix') ? (string) ($lock->store->getPrefix() ?: config('cache.prefix')) : null;
+		}
+		return $known instanceof Claim ? $known : self::$claims[$lock] = new Claim($name, (int) $lock->fence(), $known);
+	}
+
+	/** The job of this process that has the lock. Permits do not count, because they block no Cache::lock(). */
+	public static function holder(string $name): ?object
+	{
+		foreach (self::$locks ?? [] as $job => $locks) {
+			$lock = $locks[$name] ?? null;
+			// Skip a lock from withFence(), because it blocks nobody, and its job may be left over from an earlier test.
+			$isGiven = $lock instanceof LocalFence && $lock->isGiven;
+			if ($lock !== null && !$isGiven && !self::isShared($lock) && $lock->isHeld()) {
+				return $job;
+			}
+		}
+		return null;
+	}
+
+	/** For a job that has run too long: its worker is about to end without any `finally`. */
+	public static function releaseAll(): void
+	{
+		foreach (self::$locks ?? [] as $locks) {
+			foreach ($locks as $name => $lock) {
+				// Not one that the job is still waiting for.
+				if ($lock->isHeld()) {
+					self::giveBack($lock, (string) $name);
+				}
+			}
+		}
+	}
+
+	/** With Fenced::atMost(). */
+	private static function isShared(Mutex|LocalFence $lock): bool
+	{
+		return $lock instanceof Semaphore || $lock instanceof LocalFence && $lock->isShared;
+	}
+
+	/** @return array<string, Mutex|LocalFence> */
+	private static function locksOf(object $job): array
+	{
+		if (isset(self::$locks[$job])) {
+			return self::$locks[$job];
+		}
+		// An event listener in the queue: the middleware has seen the job that calls it.
+		foreach (self::$locks ?? [] as $caller => $locks) {
+			if ($caller instanceof CallQueuedListener && $job instanceof $caller->class) {
+				return $locks;
+			}
+		}
+		return [];
+	}
+
+	private static function whyExpired(float $worked, float $lease, string $work): string
+	{
+		$facts = sprintf('the %s ran for %.1f s, but the lock had a TTL of %s s', $work, $worked, $lease);
+		if (Extension::renews()) {
+			return "$facts and could not be renewed. Set a longer TTL with expireAfter() to survive longer outages";
+		}
+		$cause = extension_loaded('redislock')
+			? 'the setting redislock.login is used with version 1.0.0 of the extension'
+			: 'the redislock extension is not loaded';
+		$remedy = $work === 'job'
+			? 'If you omit expireAfter() and the job has a timeout, the lock lasts until that timeout'
+			: 'Set a longer TTL with expireAfter()';
+		return "$facts and was not renewed automatically, because $cause. $remedy";
+	}
+}

@@ -1,0 +1,260 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Cache;
+
+use BadMethodCallException;
+use Illuminate\Cache\FailoverStore;
+use Illuminate\Cache\Limiters\ConcurrencyLimiter;
+use Illuminate\Cache\RedisStore;
+use Illuminate\Console\Scheduling\CacheSchedulingMutex;
+use RedisLock\Client;
+use RedisLock\Laravel\Checkpoint\Checkpoints;
+use RedisLock\Laravel\Config\LockConnection;
+use RedisLock\Laravel\Config\Settings;
+use RedisLock\Laravel\Queue\JobLabel;
+use RedisLock\Laravel\Support\CallStack;
+use RedisLock\Laravel\Unique\UniqueJobs;
+use RedisLock\Mutex;
+use RedisLock\Semaphore;
+use RedisLock\Worker\Capabilities;
+use RedisLock\Worker\Retry;
+
+use function str_starts_with;
+
+/** Laravel's Redis cache store, with the locks of the extension. */
+final class Store extends RedisStore
+{
+	/** Enough stack frames to see through memo() and failover stores, also when one wraps the other. */
+	private const WRAPPER_DEPTH = 12;
+
+	/** The fixed TTL of the lock that Laravel takes for onOneServer(). Other locks are spared a look at the stack. */
+	private const ONE_SERVER_SECONDS = 3600;
+
+	private LockConnection $locks;
+
+	/** The store's own setting. The first lock reads it, so that a mistake there does not stop the cache. */
+	private mixed $foreverSetting;
+
+	private ?float $forever = null;
+
+	private UniqueJobs $uniqueJobs;
+
+	private LiveLocks $liveLocks;
+
+	private bool $confirmRelease;
+
+	private bool $inFailover;
+
+	private bool $renewsTasks;
+
+	/** @internal */
+	public function setLocks(LockConnection $locks, mixed $forever, UniqueJobs $uniqueJobs, LiveLocks $liveLocks, bool $confirmRelease = true, bool $inFailover = false, bool $renewsTasks = false): void
+	{
+		$this->renewsTasks = $renewsTasks;
+		$this->confirmRelease = $confirmRelease;
+		$this->inFailover = $inFailover;
+		$this->locks = $locks;
+		$this->foreverSetting = $forever;
+		$this->uniqueJobs = $uniqueJobs;
+		$this->liveLocks = $liveLocks;
+	}
+
+	/**
+	 * @param string $name
+	 * @param int|float|null $seconds the lease; 0 or null: the setting redislock.forever
+	 * @param string|null $owner
+	 */
+	public function lock($name, $seconds = 0, $owner = null): Lock
+	{
+		$name = (string) $name;
+		if ($this->inFailover && $this->locks->isSharedWithLaravel() && CallStack::find(FailoverStore::class, 'attemptOnAllStores', self::WRAPPER_DEPTH)) {
+			// The failover store moves on only if this method throws, as Laravel's does when phpredis cannot connect.
+			$this->lockConnection();
+		}
+		if ($this->renewsTasks && ($job = CallStack::overlappingJob(self::WRAPPER_DEPTH)) !== null) {
+			return $this->taskLock($name, $seconds, JobLabel::of($job));
+		}
+		// memo(), tags() and the failover store use Laravel's own funnel, which only asks this store for its slot locks.
+		$funnel = $owner === null ? null : CallStack::find(ConcurrencyLimiter::class, 'acquire', self::WRAPPER_DEPTH);
+		// Laravel makes these names itself, one for each job, cache entry or minute of a task, and nobody reads their fences.
+		$fences = $funnel === null && !str_starts_with($name, 'laravel_unique_job:') && !str_starts_with($name, 'illuminate:cache:flexible:lock:')
+			&& !str_starts_with($name, 'framework/schedule-');
+		[$prefix, $shortName] = $this->locks->split($this->prefix, $name);
+		$owner = $owner === null ? null : (string) $owner;
+		$longName = $shortName === $name ? null : $name;
+		$label = $seconds === self::ONE_SERVER_SECONDS ? self::oneServerLabel() : null;
+		$lock = new Lock($this->context($prefix, $fences), $shortName, $seconds, $owner, $longName, label: $label);
+		return $funnel === null ? $lock : $lock->asFunnelSlot(FunnelLimiter::permitFor($funnel, $this));
+	}
+
+	/** @internal A lock that renews the lease of redislock.task_lease while the object lives, for $expiry seconds at most. */
+	public function taskLock(string $name, mixed $expiry, string $label): Lock
+	{
+		[$prefix, $name] = $this->locks->split($this->prefix, $name);
+		$lease = TaskLease::seconds();
+		// Without a lease, the holder of the lock is unknown, because the task can outlive this process.
+		$label = $lease === null ? null : $label;
+		return new Lock($this->context($prefix), $name, $expiry, taskLease: $lease, label: $label);
+	}
+
+	/**
+	 * @internal
+	 * @return list<mixed> see LockConnection::clientArguments()
+	 */
+	public function clientArguments(): array
+	{
+		return $this->locks->clientArguments($this->getPrefix());
+	}
+
+	/**
+	 * @param string $name
+	 * @param string $owner
+	 */
+	public function restoreLock($name, $owner): Lock
+	{
+		return $this->lock($name, 0, $owner);
+	}
+
+	/** Laravel fires no event before this method and the next two. */
+	public function add($key, $value, $seconds)
+	{
+		Checkpoints::reach();
+		return parent::add($key, $value, $seconds);
+	}
+
+	public function increment($key, $value = 1)
+	{
+		Checkpoints::reach();
+		return parent::increment($key, $value);
+	}
+
+	public function decrement($key, $value = 1)
+	{
+		Checkpoints::reach();
+		return parent::decrement($key, $value);
+	}
+
+	/**
+	 * Laravel 13 empties the database of lock_connection. With `servers`, that has other data and none of the locks.
+	 *
+	 * @throws BadMethodCallException which cache:clear --locks reports as not supported
+	 * @throws \Throwable from Laravel's Redis client
+	 */
+	public function flushLocks(): bool
+	{
+		// @phpstan-ignore function.impossibleType (since Laravel 13)
+		if (!$this->locks->isSharedWithLaravel() || !method_exists(RedisStore::class, 'flushLocks')) {
+			throw new BadMethodCallException(
+				'Flushing locks needs Laravel 13 and a cache store without the `servers` option. '
+					. 'To release a single lock, use php artisan redislock:release',
+			);
+		}
+		// @phpstan-ignore staticMethod.notFound (since Laravel 13)
+		return parent::flushLocks();
+	}
+
+	/** The client that makes the locks of this store: the same names, so also the same locks. */
+	public function client(): Client
+	{
+		return $this->locks->client($this->getPrefix());
+	}
+
+	/**
+	 * What is behind Cache::funnel() and Fenced::atMost(). Cache::lock() of the same name has nothing to do with it. The fences of
+	 * holders at the same time keep nobody out of a database, so Redis need not keep them.
+	 *
+	 * @param float $lease in seconds; 0: the setting redislock.forever
+	 */
+	public function semaphore(string $name, int $limit, float $lease, float $renewFor = 0.0, ?string $label = null): Semaphore
+	{
+		[$client, $name] = $this->locate("$name:semaphore", false);
+		return $client->semaphore($name, $limit, $lease == 0 ? $this->foreverLease() : $lease, ...Capabilities::label($client, $label), renewFor: $renewFor);
+	}
+
+	/** @internal One of the numbered locks of Laravel's funnel. It is released if the process exits. */
+	public function funnelSlot(string $name, float $lease): Mutex
+	{
+		[$client, $name] = $this->locate($name, false);
+		return $client->lock($name, $lease == 0 ? $this->foreverLease() : $lease);
+	}
+
+	/**
+	 * @internal
+	 * @return array{Client, string} the client and the name for it, for a name of any length
+	 */
+	public function locate(string $name, bool $fences = true): array
+	{
+		[$prefix, $name] = $this->locks->split($this->prefix, $name);
+		return [$this->locks->client($prefix, $fences), $name];
+	}
+
+	/** @internal See LockConnection::retry(). */
+	public function retry(bool $afterWork = false): Retry
+	{
+		return $this->locks->retry($afterWork);
+	}
+
+	/** @internal The setting confirm_release. */
+	public function confirmsRelease(): bool
+	{
+		return $this->confirmRelease;
+	}
+
+	/** The text before the name of every lock in Redis: what the command-line tool takes as --prefix. */
+	public function lockPrefix(): string
+	{
+		return $this->locks->prefix($this->getPrefix());
+	}
+
+	/** @return array<string, string> what tells the command-line tool where the locks are. It holds the password. */
+	public function toolEnvironment(): array
+	{
+		return $this->locks->environment($this->getPrefix());
+	}
+
+	/**
+	 * @param string|null $connection
+	 * @return $this
+	 */
+	public function setLockConnection($connection)
+	{
+		if (isset($this->locks)) {
+			$this->locks = $this->locks->named(Settings::name($connection ?? $this->connection));
+		}
+		return parent::setLockConnection($connection);
+	}
+
+	/** @param string|int|null $prefix such as a tenant's id */
+	public function setPrefix($prefix)
+	{
+		parent::setPrefix((string) $prefix);
+	}
+
+	/** The label makes Redis store which server has won the task. Null: the lock is not for onOneServer(). */
+	private static function oneServerLabel(): ?string
+	{
+		if (CallStack::find(CacheSchedulingMutex::class, 'create', self::WRAPPER_DEPTH) === null) {
+			return null;
+		}
+		return 'onOneServer()' . (app()->bound('env') ? ' in ' . app('env') : '');
+	}
+
+	private function context(string $prefix, bool $fences = true): LockContext
+	{
+		return new LockContext(
+			$this->locks->client($prefix, $fences),
+			$prefix,
+			$this->locks,
+			$this->uniqueJobs,
+			$this->liveLocks,
+			$this->foreverLease(),
+			$this->confirmRelease,
+		);
+	}
+
+	private function foreverLease(): float
+	{
+		return $this->forever ??= Settings::forever($this->foreverSetting);
+	}
+}

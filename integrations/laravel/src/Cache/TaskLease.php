@@ -1,0 +1,96 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Cache;
+
+use Illuminate\Support\Facades\Log;
+use RedisLock\Laravel\Config\ConfigReports;
+use RedisLock\Laravel\Config\Settings;
+use RedisLock\Laravel\Support\Environment;
+use RedisLock\Laravel\Support\Reporter;
+use RedisLock\Worker\Capabilities;
+use RedisLock\Worker\Printable;
+use RedisLock\Worker\Report;
+
+/**
+ * The setting redislock.task_lease, and the reports for a task that cannot have it.
+ *
+ * @internal
+ */
+final class TaskLease
+{
+	public static function isOn(): bool
+	{
+		// With an invalid value, the first task fails. Code that runs no task does not.
+		return Settings::ifValid(static fn (): bool => Settings::seconds('task_lease') !== null) ?? true;
+	}
+
+	/** @return float|null the self-renewing lease; null: take the lock for its whole expiry */
+	public static function seconds(): ?float
+	{
+		$seconds = Settings::seconds('task_lease');
+		if ($seconds === null) {
+			return null;
+		}
+		$obstacle = self::ofProcess();
+		Reporter::log($obstacle);
+		return $obstacle === null ? $seconds : null;
+	}
+
+	public static function logLoss(string $lock, string $task, ?string $reason = null): void
+	{
+		$context = ['lock' => $lock, 'task' => $task] + ($reason === null ? [] : ['reason' => $reason]);
+		Log::warning('A task lost its lock, so another run may have overlapped it', Printable::context($context));
+	}
+
+	/** Why this process cannot renew the lock of any task. */
+	public static function ofProcess(): ?Report
+	{
+		if (!Capabilities::renews()) {
+			return self::because('the polyfill cannot renew in the background', 'Install the redislock extension');
+		}
+		// These tasks have no checkpoints at which to fetch a new password.
+		return config('redislock.login') === null ? null : self::because(
+			'renewal could stop when the password from redislock.login expires',
+			'Remove redislock.login if config/database.php has a password that does not expire',
+		);
+	}
+
+	/** @param string|null $name a cache store; null or empty: the default one */
+	public static function ofStore(?string $name): ?Report
+	{
+		$name = $name ?: (string) config('cache.default');
+		return self::isOurs($name) || Environment::isDevelopment() ? null : self::untilLocksMove(
+			"the driver of the cache store \"$name\" is not \"redislock\"",
+			'set CACHE_STORE, or for the scheduler SCHEDULE_CACHE_STORE, to a store with that driver',
+		);
+	}
+
+	public static function ofSudo(): Report
+	{
+		return self::because(
+			'a background task with user() runs through sudo, so the renewal process cannot tell when it ends',
+			'Remove runInBackground() from the task if your later tasks can wait for it',
+		);
+	}
+
+	/** @param string $change gives the tasks other locks than those that the running ones hold */
+	public static function untilLocksMove(string $reason, string $change): Report
+	{
+		return self::because($reason, ConfigReports::STOP_FIRST . $change);
+	}
+
+	public static function because(string $reason, string $remedy): Report
+	{
+		return new Report(
+			'setting-ignored',
+			"redislock.task_lease is ignored, so a killed task keeps its lock until it expires: $reason",
+			"$remedy, or turn task_lease off.",
+		);
+	}
+
+	public static function isOurs(?string $store): bool
+	{
+		return config('cache.stores.' . ($store ?: config('cache.default')) . '.driver') === 'redislock';
+	}
+}

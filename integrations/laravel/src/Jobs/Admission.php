@@ -1,0 +1,186 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Jobs;
+
+use Illuminate\Contracts\Queue\Job as JobContract;
+use Illuminate\Queue\Jobs\SyncJob;
+use Illuminate\Support\Facades\Log;
+use RedisLock\Laravel\Cache\LocalFence;
+use RedisLock\Laravel\Cache\Store;
+use RedisLock\Laravel\Events\FencedJobSkipped;
+use RedisLock\Laravel\Locking\Terms;
+use RedisLock\Laravel\Queue\Caller;
+use RedisLock\Laravel\Queue\JobLabel;
+use RedisLock\Laravel\Queue\MockedJob;
+use RedisLock\Laravel\Reload\MissingModel;
+use RedisLock\Laravel\Reload\Restorations;
+use RedisLock\Laravel\Reload\UnreachableOrigin;
+use RedisLock\Laravel\Requeueing\Contention;
+use RedisLock\Laravel\Requeueing\Parking;
+use RedisLock\Laravel\Requeueing\Redelivery;
+use RedisLock\Laravel\Requeueing\Requeue;
+use RedisLock\Laravel\Support\Rescue;
+use RedisLock\Mutex;
+use RedisLock\Worker\Holder;
+use RedisLock\Worker\Printable;
+
+/**
+ * Decides whether a delivered job runs now. One that does not is parked, requeued, dropped or failed.
+ *
+ * Delivery asks in this order, and the job runs if it passes all three:
+ * 1. Does it get the lock? acquire(), or else settleWithoutLock().
+ * 2. Is its work still to do? settleIfDone().
+ * 3. Are its models current? Or else settleWithoutReload().
+ *
+ * Parking chooses how long the worker waits, Requeue returns the job, and Queue/Contention decides whether that uses a
+ * try. A job that has started fails by its own exception, by a lost lock (Attempt) or by a flagged ID
+ * (Once/UnfinishedWork).
+ *
+ * @internal
+ */
+final class Admission
+{
+	/** Another holder came between the job's models and its lock. */
+	public bool $hasWaited = false;
+
+	private readonly ?Parking $parking;
+
+	private readonly ?Redelivery $redelivery;
+
+	/** @param Store|null $store null: the lock is not in Redis */
+	public function __construct(
+		private readonly object $job,
+		private readonly Terms $terms,
+		private readonly ?Contention $contention,
+		private readonly ?Store $store,
+		private readonly Caller $caller,
+	) {
+		$parks = $store !== null && $contention !== null && Contention::knows($contention->job) && $terms->parks();
+		$this->parking = $parks
+			? new Parking($contention, $caller, $store, $terms->name, min($terms->delays()[1], 86400))
+			: null;
+		$this->redelivery = $store !== null && $terms->dropsIfHeld ? Redelivery::of($job->job ?? null, $store) : null;
+	}
+
+	/** @return Contention|null null: going back to the queue uses a try */
+	public static function contentionOf(mixed $queued, Terms $terms): ?Contention
+	{
+		if (!$terms->dropsIfHeld && $terms->requeueFor !== null) {
+			return Contention::of($queued, $terms->requeueFor);
+		}
+		return Contention::byDefault($queued);
+	}
+
+	public function acquire(Mutex|LocalFence $lock, float $wait): bool
+	{
+		$store = $this->store;
+		$parking = $this->parking;
+		$try = static fn (float $wait): ?int => $lock->acquire($wait);
+		$acquire = $store === null ? $try : static fn (float $wait): ?int => $store->retry()->acquire($try, $wait);
+		$fence = null;
+		if ($wait > 0 && $this->mayHaveQueuedModels()) {
+			// Only a first try without a wait tells whether another holder came in between.
+			$fence = $acquire(0.0);
+			$this->hasWaited = $fence === null;
+		}
+		$fence ??= $parking === null ? $acquire($wait) : $parking->acquire($acquire, $wait);
+		if ($fence !== null) {
+			$parking?->acquired();
+		}
+		return $fence !== null;
+	}
+
+	public function settleWithoutLock(): void
+	{
+		$name = $this->terms->limit === null ? $this->terms->name : "{$this->terms->name}:semaphore";
+		$holder = $this->store === null ? null : Holder::find($this->store->client(), $name);
+		$outcome = 'failed';
+		try {
+			$outcome = $this->settleIfDone() ?? $this->requeueOrDrop($holder);
+		} finally {
+			$this->announce($outcome, $holder);
+		}
+	}
+
+	/** @return 'requeued'|'deleted'|null as for Redelivery::settle() */
+	public function settleIfDone(): ?string
+	{
+		return $this->redelivery?->settle(fn () => $this->requeue()->withBackoff($this->contention));
+	}
+
+	/** Laravel fails or deletes a job whose model is missing. One whose model may be stale is requeued if possible. */
+	public function settleWithoutReload(MissingModel|UnreachableOrigin $cause): void
+	{
+		$contention = $this->contentionOrDefault();
+		$queued = $this->job->job ?? null;
+		if ($cause instanceof MissingModel) {
+			$cause->settle($this->job);
+		} elseif ($contention !== null) {
+			$this->requeue()->forCurrentModels($contention);
+		} elseif (!$this->terms->dropsIfHeld || $queued === null) {
+			$this->requeue()->withBackoff($this->contention);
+		} else {
+			// This queue cannot record that the job has had its lock, so dontRelease() could drop its next delivery.
+			$this->requeue()->whenSafe($queued, static fn () => $queued->fail($cause), forModels: true);
+		}
+	}
+
+	/** Call it before the release of the lock. */
+	public function recordSuccess(): void
+	{
+		$this->redelivery?->recordEnd();
+	}
+
+	/** Not a synchronous job: it runs with a warning if its models cannot be reloaded, whether it has waited or not. */
+	private function mayHaveQueuedModels(): bool
+	{
+		$queued = $this->job->job ?? null;
+		// The FakeJob of Laravel 11 lacks the contract.
+		$isQueued = $queued instanceof JobContract && MockedJob::filter($queued) && !$queued instanceof SyncJob;
+		return $queued === null || ($isQueued && Restorations::of($queued)->all !== []);
+	}
+
+	/** @return 'requeued'|'deleted' */
+	private function requeueOrDrop(?Holder $holder): string
+	{
+		$contention = $this->contentionOrDefault();
+		if ($contention?->hadLock) {
+			$this->requeue()->forCurrentModels($contention);
+		} elseif (!$this->terms->dropsIfHeld || JobLabel::mayBe($this->job, $holder)) {
+			$this->requeue()->withBackoff($this->contention);
+		} else {
+			// Laravel deletes a job that nobody has released.
+			return 'deleted';
+		}
+		return 'requeued';
+	}
+
+	/**
+	 * It never throws, because Laravel would then fail a job that is already back in its queue, or retry a dropped one.
+	 *
+	 * @param 'requeued'|'deleted'|'failed' $outcome
+	 */
+	private function announce(string $outcome, ?Holder $holder): void
+	{
+		$job = $this->job;
+		$lock = $this->terms->name;
+		if ($this->store !== null) {
+			$context = ['job' => JobLabel::of($job), 'lock' => $lock, 'holder' => (string) ($holder ?? 'unknown')];
+			$context = Printable::context($context + ['outcome' => $outcome]);
+			Rescue::run(static fn () => Log::info('A job found its lock held', $context));
+		}
+		Rescue::run(static fn () => event(new FencedJobSkipped($job, $lock, $outcome)));
+	}
+
+	/** A job that returns for current models uses no try, whatever its terms. */
+	private function contentionOrDefault(): ?Contention
+	{
+		return $this->contention ?? Contention::byDefault(JobLabel::queued($this->job));
+	}
+
+	private function requeue(): Requeue
+	{
+		return new Requeue($this->job, $this->terms, $this->parking, $this->caller);
+	}
+}

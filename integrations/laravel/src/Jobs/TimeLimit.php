@@ -1,0 +1,96 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Jobs;
+
+use Illuminate\Contracts\Config\Repository;
+use Illuminate\Queue\Jobs\Job;
+use Illuminate\Queue\Jobs\SyncJob;
+use RedisLock\Laravel\Queue\MockedJob;
+use RedisLock\Laravel\Queue\WorkerTimeout;
+
+/**
+ * How long a healthy job may run. Its lock must last that long, and a job that hangs for longer must give it up.
+ *
+ * @internal
+ */
+final class TimeLimit
+{
+	/**
+	 * @param float $timeout the longest timeout that is known for the job, in seconds; 0: there is none
+	 * @param bool $isOpen the job may run without a limit, or its limit is not known
+	 * @param float $redelivery the queue's retry_after if PHP cannot enforce a timeout, or else 0
+	 * @param bool $isGuessed $timeout is only the worker's --timeout, which PHP cannot enforce
+	 */
+	private function __construct(
+		private readonly float $timeout = 0.0,
+		public readonly bool $isOpen = true,
+		private readonly float $redelivery = 0.0,
+		public readonly bool $isGuessed = false,
+	) {
+	}
+
+	/** It asks the job for its timeout only once, because a test's mock may count the calls. */
+	public static function of(?Job $queued, WorkerTimeout $worker, Repository $config): self
+	{
+		if ($queued === null) {
+			return new self();
+		}
+		$own = $queued->timeout();
+		$outer = $queued instanceof SyncJob ? MockedJob::filter($worker->job()) : null;
+		$ofOuter = $outer?->timeout();
+		$around = $outer === null ? null : $ofOuter ?? $worker->option;
+		$limit = $around === null ? self::ofJob($own, $worker) : self::ofSynchronousJob($own, $around, $worker);
+		if (WorkerTimeout::isEnforced() || MockedJob::is($queued)) {
+			return $limit;
+		}
+		$connection = ($outer ?? $queued)->getConnectionName();
+		$redelivery = (float) $config->get("queue.connections.$connection.retry_after", 0);
+		$isGuessed = !$limit->isOpen && $own === null && $ofOuter === null;
+		return new self($limit->timeout, $limit->isOpen, $redelivery, $isGuessed);
+	}
+
+	/** Returns a limit that can only lengthen a lock, because it does not end the renewal. */
+	public function asOpen(): self
+	{
+		return new self($this->timeout, true, $this->redelivery);
+	}
+
+	/** For how long a lease of this length is renewed, if the limit is not open. The timeout comes first if it can. */
+	public function renewal(float $lease): float
+	{
+		return max($this->timeout + $lease, $this->redelivery);
+	}
+
+	/** The shortest lease that outlasts the job without being renewed; 0: not known. */
+	public function wholeRun(): float
+	{
+		return max($this->timeout > 0 ? $this->timeout + 1 : 0.0, $this->redelivery);
+	}
+
+	/** @param mixed $timeout 0: there is no limit; null: the worker's --timeout applies. From env(), it is a string */
+	private static function ofJob(mixed $timeout, WorkerTimeout $worker): self
+	{
+		$seconds = (float) ($timeout ?? $worker->lastOption);
+		$isKnown = $timeout !== null || $worker->option !== null;
+		// An open limit keeps its seconds, because they are the least TTL with the polyfill.
+		return new self(max($seconds, 0.0), isOpen: !$isKnown || $seconds <= 0);
+	}
+
+	/**
+	 * Laravel ignores the timeout of a synchronous job, and applies that of the queued job around it.
+	 *
+	 * @param mixed $own the job's own timeout, as for ofJob()
+	 * @param mixed $around that of the queued job, which is known
+	 */
+	private static function ofSynchronousJob(mixed $own, mixed $around, WorkerTimeout $worker): self
+	{
+		if ($own === null && $around > 0 && $worker->willEndJob()) {
+			return self::ofJob($around, $worker);
+		}
+		// The job may run for as long as either limit allows.
+		$alone = self::ofJob($own, $worker);
+		return new self(max($alone->timeout, (float) $around), isOpen: $alone->isOpen || $around <= 0);
+	}
+}

@@ -1,0 +1,162 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Requeueing;
+
+use Illuminate\Queue\Events\JobRetryRequested;
+use Illuminate\Queue\Jobs\DatabaseJob;
+use Illuminate\Queue\Jobs\DatabaseJobRecord;
+use Illuminate\Queue\Jobs\FakeJob;
+use Illuminate\Queue\Jobs\Job;
+use Illuminate\Queue\Jobs\RedisJob;
+use Illuminate\Queue\Jobs\SyncJob;
+use Illuminate\Support\Carbon;
+use LogicException;
+use RedisLock\Laravel\Queue\MockedJob;
+use RedisLock\Laravel\Queue\QueuedJobs;
+use ReflectionProperty;
+
+/**
+ * Refunds the attempt of a job that found its lock held, for Fenced::writes() and requeueFor().
+ *
+ * Laravel has no API for that, and a dispatched copy would advance the job's chain and batch and free its unique lock.
+ * So this edits the reserved job, which Laravel then releases as usual.
+ *
+ * @internal
+ */
+final class Contention
+{
+	/** In the payload of a parked job. It must not outlast that parking, or a wake-up could end another delay. */
+	public const PARKED = 'redislock_parked';
+
+	private const FIELD = 'redislock_contention';
+
+	private const HAD_LOCK = 'redislock_had_lock';
+
+	private const DEFAULT_SECONDS = 86400;
+
+	/** Atomic, so that a killed worker neither loses nor duplicates the job. */
+	private const REPLACE = <<<'LUA'
+		local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
+		if not score then return 0 end
+		redis.call('ZADD', KEYS[1], score, ARGV[2])
+		return redis.call('ZREM', KEYS[1], ARGV[1])
+		LUA;
+
+	public readonly int $refunds;
+
+	/** When the job first found its lock held, or else now. */
+	public readonly int $since;
+
+	/** The job has had its lock, and went back only to get current models. So dontRelease() must not drop it. */
+	public bool $hadLock;
+
+	private function __construct(public readonly RedisJob|DatabaseJob $job, private readonly int $seconds)
+	{
+		$payload = $job->payload();
+		$record = $payload[self::FIELD] ?? null;
+		// Horizon's Retry fires no event. It queues a copy that names the job that it repeats.
+		$isCurrent = $record !== null && ($record[2] ?? null) === ($payload['retry_of'] ?? null);
+		[$this->since, $this->refunds] = $isCurrent ? $record : [Carbon::now()->getTimestamp(), 0];
+		$this->hadLock = $isCurrent && ($payload[self::HAD_LOCK] ?? false);
+	}
+
+	/** @return self|null null: the job is not in a real queue */
+	public static function of(mixed $job, int $seconds): ?self
+	{
+		return match (true) {
+			MockedJob::is($job) => null,
+			$job instanceof RedisJob, $job instanceof DatabaseJob => new self($job, $seconds),
+			!$job instanceof Job, $job instanceof SyncJob, $job instanceof FakeJob => null,
+			default => throw new LogicException(sprintf(
+				'requeueFor() needs a redis or database queue, but the connection "%s" uses another driver. '
+					. 'Remove requeueFor(), and define retryUntil() and $maxExceptions on the job instead.',
+				$job->getConnectionName(),
+			)),
+		};
+	}
+
+	/** For a job without requeueFor(). */
+	public static function byDefault(mixed $job): ?self
+	{
+		return self::knows($job) ? new self($job, self::DEFAULT_SECONDS) : null;
+	}
+
+	/**
+	 * Whether this is exactly Laravel's RedisJob or DatabaseJob. A subclass, such as the one for MongoDB, may store its
+	 * jobs differently.
+	 *
+	 * @phpstan-assert-if-true =RedisJob|DatabaseJob $job
+	 */
+	public static function knows(mixed $job): bool
+	{
+		return in_array(get_debug_type($job), [RedisJob::class, DatabaseJob::class], true);
+	}
+
+	/** queue:retry resets the attempts, so the time starts again too. */
+	public static function reset(JobRetryRequested $event): void
+	{
+		$payload = json_decode($event->job->payload);
+		if (isset($payload->{self::FIELD})) {
+			unset($payload->{self::FIELD}, $payload->{self::PARKED});
+			$event->job->payload = self::encode($payload);
+		}
+	}
+
+	/** From this time on, contention uses the job's tries. */
+	public function end(): int
+	{
+		return $this->since + $this->seconds;
+	}
+
+	/** Whether the job has retryUntil(), or less time than the default. */
+	public function hasDeadline(): bool
+	{
+		return $this->job->retryUntil() || $this->seconds < self::DEFAULT_SECONDS;
+	}
+
+	/**
+	 * @param array<string, string|list<string>> $fields to add to the payload
+	 * @return int $delay, shortened so that the job returns when its time ends
+	 */
+	public function refund(int $delay, array $fields = []): int
+	{
+		$left = $this->end() - Carbon::now()->getTimestamp();
+		if ($left <= 0) {
+			return $delay;
+		}
+		// Unlike the reserved copy, the raw body of a Redis job does not count this attempt yet.
+		$payload = json_decode($this->job->getRawBody(), flags: JSON_THROW_ON_ERROR);
+		$payload->{self::FIELD} = [$this->since, $this->refunds + 1, ...(array) ($payload->retry_of ?? [])];
+		unset($payload->{self::HAD_LOCK}, $payload->{self::PARKED});
+		if ($this->hadLock) {
+			$payload->{self::HAD_LOCK} = true;
+		}
+		foreach ($fields as $name => $value) {
+			$payload->$name = $value;
+		}
+		if ($this->job instanceof RedisJob) {
+			self::replaceInRedis($this->job, self::encode($payload));
+		} else {
+			$row = (new ReflectionProperty(DatabaseJobRecord::class, 'record'))->getValue($this->job->getJobRecord());
+			$row->payload = self::encode($payload);
+			$row->attempts--;
+		}
+		return min($delay, $left);
+	}
+
+	private static function replaceInRedis(RedisJob $job, string $payload): void
+	{
+		$queue = $job->getRedisQueue();
+		$key = QueuedJobs::redisKey($queue, $job->getQueue()) . ':reserved';
+		// @phpstan-ignore-next-line Laravel's eval() has other parameters than that of phpredis
+		if ($queue->getConnection()->eval(self::REPLACE, 1, $key, $job->getReservedJob(), $payload)) {
+			(new ReflectionProperty(RedisJob::class, 'reserved'))->setValue($job, $payload);
+		}
+	}
+
+	private static function encode(mixed $payload): string
+	{
+		return json_encode($payload, JSON_THROW_ON_ERROR | JSON_UNESCAPED_UNICODE | JSON_PRESERVE_ZERO_FRACTION);
+	}
+}

@@ -1,0 +1,164 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Requeueing;
+
+use Closure;
+use Illuminate\Queue\Events\JobAttempted;
+use Illuminate\Support\Carbon;
+use RedisLock\Client;
+use RedisLock\Laravel\Cache\Store;
+use RedisLock\Laravel\Queue\Caller;
+use RedisLock\Laravel\Queue\JobLabel;
+use RedisLock\Laravel\Queue\JobRun;
+use RedisLock\Worker\Holder;
+
+/**
+ * Lets a job of Fenced::writes() wait for its lock in the queue, so that its worker can run other jobs.
+ *
+ * @internal
+ */
+final class Parking
+{
+	/** Seconds. Waiting for a short holder is cheaper than a second delivery. */
+	private const MOMENT = 0.02;
+
+	private readonly WaitHistory $history;
+
+	private readonly Client $client;
+
+	private readonly string $tag;
+
+	/** The name of a helper lock, which ensures that only one worker per queue waits. */
+	private readonly string $waiterName;
+
+	private readonly ParkedJobs $jobs;
+
+	/** Call it before the job runs, because the job may switch the store to another tenant. */
+	public function __construct(
+		private readonly Contention $contention,
+		private readonly Caller $caller,
+		private readonly Store $store,
+		private readonly string $name,
+		private readonly int $longestDelay,
+	) {
+		$this->history = WaitHistory::ofWorker();
+		$this->client = $store->client();
+		$this->tag = hash('xxh128', $store->lockPrefix() . $name);
+		$this->waiterName = "redislock:waiter:$this->tag:{$contention->job->getQueue()}";
+		$this->jobs = new ParkedJobs($contention->job, $this->tag, $longestDelay);
+	}
+
+	/**
+	 * @param Closure(float): ?int $acquire waits that many seconds for the lock
+	 * @param float $fullWait what the job waits where parking could harm it
+	 * @return int|null the fence
+	 */
+	public function acquire(Closure $acquire, float $fullWait): ?int
+	{
+		$now = Carbon::now()->getTimestamp();
+		$deadline = min($this->contention->end(), $this->contention->job->retryUntil() ?: PHP_INT_MAX);
+		if ($deadline - $now <= $this->longestDelay || !$this->caller->isRepeatable) {
+			// A parked job might return too late, or be counted twice by a rate limiter.
+			$fence = $acquire($fullWait);
+		} elseif ($this->history->hasRecentTimeout() && $this->isHeldLongerThan($fullWait)) {
+			// Otherwise, many locks that are held for long would cost a wait each. A recent holder is still worth one.
+			$fence = $acquire(0.0);
+		} else {
+			$fence = $acquire($this->history->lastRefused === $this->tag ? 0.0 : self::MOMENT)
+				?? $this->waitInLine($acquire, $fullWait, isOverdue: $now - $this->contention->since > $fullWait);
+		}
+		$this->history->lastRefused = $fence === null ? $this->tag : null;
+		return $fence;
+	}
+
+	/** Call it when the job has its lock. */
+	public function acquired(): void
+	{
+		// The long holder has gone, so the next one is worth a wait again.
+		$this->history->endPause($this->waiterName);
+		$this->wakeAfterJob();
+	}
+
+	/** @return array<string, string|list<string>> what the job's payload must contain when it is parked */
+	public function payloadFields(): array
+	{
+		return $this->jobs->fields($this->mayBePostponed());
+	}
+
+	/** Call it when the job is back on its queue, with a delay of that many seconds. */
+	public function parked(int $delay): void
+	{
+		if (JobRun::canWaitFor(JobAttempted::class, $this->contention->job)) {
+			// Let nobody wake the job yet, because the next worker would meet what this one still holds for it.
+			JobRun::after($this->contention->job, $this->jobs->add(...));
+		} else {
+			$this->jobs->add();
+		}
+		$wasParkedBefore = $this->contention->refunds > 0;
+		if ($wasParkedBefore && $this->mayBePostponed()) {
+			$waited = Carbon::now()->getTimestamp() - $this->contention->since;
+			JobRun::after($this->contention->job, fn () => $this->jobs->postponeOthers($delay, $waited));
+		}
+		// The holder may have ended before it could see this job.
+		$this->wakeAfterJob();
+	}
+
+	/** A job with a deadline needs each of its own deliveries. One that has had the lock was not refused. */
+	private function mayBePostponed(): bool
+	{
+		return !$this->contention->hasDeadline() && !$this->contention->hadLock;
+	}
+
+	/**
+	 * Wakes one parked job when this job ends. If the lock is held again by then, no job is woken, because it would
+	 * only be parked again.
+	 */
+	private function wakeAfterJob(): void
+	{
+		$isFree = fn (): bool => !$this->client->inspect($this->name)['held'];
+		JobRun::after($this->contention->job, fn () => $this->jobs->wakeOne($isFree));
+	}
+
+	/**
+	 * One worker for each lock and queue waits if the holder will not wake the job. It also waits for an overdue job,
+	 * because other waiters could keep the lock from parked jobs for ever. Nobody waits for a holder that has outlasted
+	 * such a wait already.
+	 *
+	 * @param Closure(float): ?int $acquire
+	 */
+	private function waitInLine(Closure $acquire, float $wait, bool $isOverdue): ?int
+	{
+		$holder = Holder::find($this->client, $this->name);
+		$wakes = JobLabel::wakes($this->contention->job, $holder);
+		if (($wakes && !$isOverdue) || time() - ($holder->since ?? time()) > $wait) {
+			return null;
+		}
+		[$client, $name] = $this->store->locate($this->waiterName, false);
+		$waiter = $client->lock($name, WaitHistory::PAUSE, autoRelease: false);
+		$start = WaitHistory::now();
+		$waiterFence = rescue(static fn (): ?int => $waiter->acquire());
+		if ($waiterFence === null) {
+			return null;
+		}
+		$fence = $acquire($wait);
+		if ($fence !== null) {
+			rescue(static fn (): bool => $waiter->release());
+			return $fence;
+		}
+		$this->history->recordTimeout($start, $waiterFence);
+		if (!$wakes) {
+			$this->history->beginPause($this->waiterName, $waiter);
+		}
+		return null;
+	}
+
+	/** It goes by the fencing token, because most holders that are not jobs store no details. */
+	private function isHeldLongerThan(float $seconds): bool
+	{
+		// If Redis is failing, the acquire call that follows retries and reports that.
+		$lock = rescue(fn (): array => $this->client->inspect($this->name), report: false);
+		return isset($lock['fence']) && $lock['held'] && $this->history->ageOf($lock['fence']) > $seconds;
+	}
+}

@@ -1,0 +1,197 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Requeueing;
+
+use Closure;
+use Exception;
+use Illuminate\Contracts\Queue\Job;
+use Illuminate\Queue\Events\JobAttempted;
+use Illuminate\Queue\Events\JobProcessed;
+use Illuminate\Queue\InteractsWithQueue;
+use Illuminate\Queue\Jobs\DatabaseJob;
+use Illuminate\Queue\Jobs\Job as BaseJob;
+use Illuminate\Queue\Jobs\SyncJob;
+use Illuminate\Support\Carbon;
+use LogicException;
+use RedisLock\Laravel\Cache\LiveLocks;
+use RedisLock\Laravel\Locking\Terms;
+use RedisLock\Laravel\Queue\Caller;
+use RedisLock\Laravel\Queue\JobLabel;
+use RedisLock\Laravel\Queue\JobRun;
+use RedisLock\Laravel\Queue\JobsTable;
+use RedisLock\Laravel\Queue\MockedJob;
+use RedisLock\Laravel\Queue\QueuedJobs;
+use RedisLock\NotAcquiredException;
+use RedisLock\Worker\Printable;
+use ReflectionMethod;
+use RuntimeException;
+
+/**
+ * Releases a job back onto its queue, once Admission has decided that it does not run now.
+ *
+ * @internal
+ */
+final class Requeue
+{
+	public function __construct(
+		private readonly object $job,
+		private readonly Terms $terms,
+		private readonly ?Parking $parking,
+		private readonly Caller $caller,
+	) {
+	}
+
+	/**
+	 * Throws if the job has no queue to return to.
+	 *
+	 * @param Contention|null $contention null: this delivery counts towards the job's tries
+	 */
+	public function withBackoff(?Contention $contention): void
+	{
+		$job = $this->job;
+		$isReleasable = method_exists($job, 'release') && method_exists($job, 'attempts');
+		if (!$isReleasable && JobLabel::queued($job) !== null) {
+			throw new LogicException($job::class . ' needs the trait InteractsWithQueue, '
+				. 'so that it can be released back onto the queue when its lock is already held.');
+		}
+		if (!$isReleasable || !isset($job->job) || $job->job instanceof SyncJob) {
+			$outcome = 'This job is running synchronously, so it cannot be released back onto a queue';
+			throw self::notAcquired($this->terms, $outcome);
+		}
+		$delay = $this->delay((int) MockedJob::ask($job->attempts(...)), $contention);
+		if ($contention === null || $this->parking === null) {
+			$delay = $contention?->refund($delay) ?? $delay;
+			$this->whenSafe($job->job, static fn () => $job->release($delay));
+		} elseif ($contention->job instanceof DatabaseJob) {
+			// Refund later, because earlier middleware would otherwise read the wrong number of attempts.
+			$this->whenSafe($contention->job, fn () => $this->refundAndRelease($contention, $delay));
+		} else {
+			// Refund now, so that the job keeps its try if the worker dies before the release.
+			$delay = $this->refund($contention, $delay);
+			$this->whenSafe($contention->job, fn () => $this->release($contention, $delay));
+		}
+	}
+
+	/** Returns the exception for work whose lock is held, and which has no queue to return to. */
+	public static function notAcquired(Terms $terms, string $outcome): Exception
+	{
+		// Tests and local development may have neither the extension nor the polyfill.
+		$class = class_exists(NotAcquiredException::class) ? NotAcquiredException::class : RuntimeException::class;
+		$isOurs = $terms->limit === null && app(LiveLocks::class)->holds($terms->name);
+		return new $class(sprintf(
+			'The lock "%s" is held by %s. %s. Catch this exception, or use waitFor() to wait for a holder in another '
+				. 'process.%s',
+			Printable::text($terms->name),
+			$terms->limit === null ? app(LiveLocks::class)->holder($terms->name) : 'as many owners as atMost() allows',
+			$outcome,
+			$isOurs ? ' Locks are not re-entrant, so waiting cannot help if the caller is the holder.' : '',
+		));
+	}
+
+	/** For a job that has had its lock, and returns only so that Laravel restores its models again. */
+	public function forCurrentModels(Contention $contention): void
+	{
+		// The first time, the lock is about to be free.
+		$returnsAtOnce = $contention->refunds === 0 && $this->parking === null;
+		$delay = $returnsAtOnce ? 0 : $this->delay($contention->job->attempts(), $contention);
+		$contention->hadLock = true;
+		$this->whenSafe($contention->job, fn () => $this->refundAndRelease($contention, $delay), forModels: true);
+	}
+
+	/**
+	 * Decides when a job is released or failed: at once, when its middleware has returned (JobProcessed), or after the
+	 * listeners for that event (JobAttempted). Without a worker, or if a test fakes the event, nothing waits. A release
+	 * is as early as possible, because if the worker exits in a listener, the job stays reserved until retry_after.
+	 *
+	 * @param mixed $job the queue's job, or a test's double of it
+	 * @param bool $forModels the job has had its lock, but its models could not be reloaded
+	 */
+	public function whenSafe(mixed $job, Closure $step, bool $forModels = false): void
+	{
+		$isParkedRow = $this->parking !== null && $job instanceof DatabaseJob;
+		$event = match (true) {
+			// These jobs have no delay or can be woken, and a tenant's database may still hide the queue's tables.
+			$forModels, $isParkedRow => JobAttempted::class,
+			// Another driver's release(), or the job's own, may decide to delete or fail the job instead.
+			!Contention::knows($job), $this->parking === null && self::overridesRelease($this->job) => null,
+			// The next worker would meet Laravel 13's marker for a crash.
+			self::countsCrashes($job) => JobAttempted::class,
+			// Earlier middleware may hold a lock that the next worker would meet, because a delay can end at once.
+			!$this->caller->isRepeatable => JobProcessed::class,
+			default => null,
+		};
+		if ($event === null || !$job instanceof BaseJob || !$job instanceof Job || !JobRun::canWaitFor($event, $job)) {
+			$step();
+			return;
+		}
+		JobRun::markReleased($job);
+		$postponed = static function () use ($job, $step, $isParkedRow): void {
+			// The application's own fail() or release() wins. The UPDATE of a parked row checks the latter itself.
+			if (!$job->hasFailed() && ($isParkedRow || !QueuedJobs::hasReturned($job))) {
+				$step();
+			}
+		};
+		JobRun::after($job, $postponed, isEarly: $event === JobProcessed::class);
+	}
+
+	private static function countsCrashes(Job $job): bool
+	{
+		return ($job->payload()['countCrashesAsExceptions'] ?? false) && $job->maxExceptions() !== null;
+	}
+
+	private static function overridesRelease(object $job): bool
+	{
+		$original = new ReflectionMethod(InteractsWithQueue::class, 'release');
+		return (new ReflectionMethod($job, 'release'))->getFileName() !== $original->getFileName();
+	}
+
+	private function refundAndRelease(Contention $contention, int $delay): void
+	{
+		// Middleware that deletes a job may have dispatched a copy of it.
+		if (!$contention->job->isDeleted()) {
+			$this->release($contention, $this->refund($contention, $delay));
+		}
+	}
+
+	/** @return int as for Contention::refund() */
+	private function refund(Contention $contention, int $delay): int
+	{
+		return $contention->refund($delay, $this->parking?->payloadFields() ?? []);
+	}
+
+	private function release(Contention $contention, int $delay): void
+	{
+		if ($this->parking !== null && $contention->job instanceof DatabaseJob) {
+			self::releaseInPlace($contention->job, $delay);
+		} else {
+			$contention->job->release($delay);
+		}
+		$this->parking?->parked($delay);
+	}
+
+	/** Laravel's release() would insert a new row behind all others, but a parked job keeps its position. */
+	private static function releaseInPlace(DatabaseJob $job, int $delay): void
+	{
+		// @phpstan-ignore property.notFound (the record has the row's columns)
+		$reservedAt = $job->getJobRecord()->reserved_at;
+		$row = ['queue' => $job->getQueue(), 'id' => $job->getJobId(), 'reserved_at' => $reservedAt];
+		JobsTable::of($job)->where($row)->update([
+			'payload' => $job->getRawBody(),
+			'attempts' => $job->attempts(),
+			'reserved_at' => null,
+			'available_at' => Carbon::now()->getTimestamp() + $delay,
+		]);
+		JobRun::markReleased($job);
+	}
+
+	private function delay(int $attempts, ?Contention $contention): int
+	{
+		[$first, $most] = $this->terms->delays();
+		$earlierDeliveries = max($attempts, 1) - 1 + ($contention->refunds ?? 0);
+		$delay = (int) min($most, $first * 2 ** min($earlierDeliveries, 30));
+		// Jitter, so that jobs that arrived together do not return together.
+		return random_int((int) ceil($delay / 2), $delay);
+	}
+}
