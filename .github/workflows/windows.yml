@@ -69,7 +69,7 @@ jobs:
         run: |
           New-Item -ItemType Directory pack | Out-Null
           Copy-Item (Get-ChildItem -Recurse -Filter php_redislock.dll | Select-Object -First 1) "pack/$env:NAME.dll"
-          Copy-Item LICENSE, NOTICES, README.md, CHANGELOG.md, UPGRADING.md pack
+          Copy-Item LICENSE, NOTICES, README.md, CHANGELOG.md, SECURITY.md pack
           # Unlike on other systems, OpenSSL is linked in too.
           Copy-Item "$env:LIBRARIES/share/openssl/copyright" pack/LICENSE.OpenSSL
           Compress-Archive pack/* "$env:NAME.zip"

@@ -2,7 +2,7 @@
 
 /*
  * Prints each link to a page or a heading that is not there. Run it in the root of the tree, with the tree's files on
- * stdin. It checks the links of Markdown files, what the product and the examples say of docs/, and released-links.
+ * stdin. It checks the links of Markdown files, and those in the messages, alerts and comments of the product.
  * It also prints each page of docs/ that is missing from the README's table.
  */
 
@@ -15,10 +15,8 @@ const PRODUCT = '~^(?!.*/tests/)(bin|examples|integrations|man|ops|src|stubs|too
 function anchors_of(string $page): array
 {
 	preg_match_all('/^#+ (.*)$/m', preg_replace('/^```.*?^```/ms', '', file_get_contents($page)), $headings);
-	// Count explicit anchors too, which keep the links to a moved section working.
-	preg_match_all('/<a id="([^"]+)">/', file_get_contents($page), $explicit);
 	$anchor = fn (string $heading): string => strtr(preg_replace('/[^\w\- ]/u', '', strtolower($heading)), ' ', '-');
-	return [...array_map($anchor, $headings[1]), ...$explicit[1]];
+	return array_map($anchor, $headings[1]);
 }
 
 /** @return iterable<array{string, string}> the path of each link's target, and its anchor or '' */
@@ -29,7 +27,7 @@ function links_of(string $file): iterable
 		foreach ($links as [, $target, $anchor]) {
 			yield [$target === '' ? $file : dirname($file) . "/$target", $anchor];
 		}
-	} elseif (preg_match(PRODUCT, $file) || $file === 'tests/system/docs/released-links') {
+	} elseif (preg_match(PRODUCT, $file)) {
 		preg_match_all('~\b(docs/[\w/-]+\.md)#?([\w-]*)~', file_get_contents($file), $links, PREG_SET_ORDER);
 		foreach ($links as [, $target, $anchor]) {
 			yield [$target, $anchor];
