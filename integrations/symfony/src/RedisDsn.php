@@ -9,8 +9,8 @@ use RedisLock\Tool\Duration;
 /**
  * Writes one DSN of Redis for the extension. It may have the forms that symfony/cache has for its connections, and that
  * other parts of Symfony take from it: several hosts, sockets, a password without a user, `redis_cluster` and so on.
- * The extension reads these itself since 1.1.0. This class stays because the package also runs on 1.0.0, and because it
- * resolves conflicts (two passwords, two databases) that the extension refuses.
+ * The extension reads these itself, but it refuses the conflicts that this class resolves: two passwords, or two
+ * databases.
  *
  * @internal
  */

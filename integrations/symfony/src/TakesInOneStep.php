@@ -16,8 +16,6 @@ use Symfony\Component\Semaphore\Semaphore;
  * Semaphore only record an acquisition after the store has returned, and without that record their destructors release
  * nothing. isAcquired() makes the same record, so it is called within the step.
  *
- * A container that was compiled in debug mode includes the traits of its services by path, so this file cannot move.
- *
  * @internal
  */
 trait TakesInOneStep

@@ -7,15 +7,9 @@ use Closure;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Client;
-use RedisLock\LostException;
-use RedisLock\Mutex;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
-use RedisLock\Symfony\Messenger\Connections;
-use RedisLock\Symfony\Messenger\HandlerGuard;
-use RedisLock\Symfony\Messenger\HeldLock;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
-use RedisLock\Symfony\Messenger\WorkerRetirement;
 use RedisLock\Symfony\Tests\Stop\Kernel;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Redis;
@@ -23,14 +17,7 @@ use RedisLock\Testing\FakeClient;
 use stdClass;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Reference;
-use Symfony\Component\Messenger\Envelope;
-use Symfony\Component\Messenger\Event\WorkerStartedEvent;
-use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
-use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
-use Symfony\Component\Messenger\Middleware\StackMiddleware;
-use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
-use Symfony\Component\Messenger\Worker;
 
 /** What an application had before there were checkpoints: the types of its services, and work that runs once. */
 final class UntouchedTest extends TestCase
@@ -104,32 +91,6 @@ final class UntouchedTest extends TestCase
 		};
 		$this->assertSame(['stopped', 'done'], $this->attempts(self::OFF, $work, new LockStamp('task', 120.0)));
 		$this->assertTrue($reached);
-	}
-
-	/** Its locks are plain Mutex objects, and its guard() throws after a callback that outlived the lease. */
-	#[TestWith([false])]
-	#[TestWith([true])]
-	public function testOnTheFirstExtensionALateHandlerKeepsItsOutcome(bool $fails): void
-	{
-		$mutex = $this->createStub(Mutex::class);
-		$mutex->method('guard')->willReturnCallback(function (callable $callback): never {
-			$callback();
-			throw new LostException('its lease had expired when the callback returned');
-		});
-		$worker = $this->createMock(Worker::class);
-		$worker->expects($this->never())->method('stop');
-		($retirement = new WorkerRetirement())->onStarted(new WorkerStartedEvent($worker));
-		$envelope = new Envelope(new stdClass(), [new ConsumedByWorkerStamp()]);
-		$handler = $this->createStub(MiddlewareInterface::class);
-		$handler->method('handle')->willReturnCallback(
-			fn () => $fails ? throw new UnrecoverableMessageHandlingException() : $envelope,
-		);
-		if ($fails) {
-			$this->expectException(UnrecoverableMessageHandlingException::class);
-		}
-		$held = new HeldLock(new MessageLock('task', 1, $mutex), $mutex, 1.0);
-		$guard = new HandlerGuard(new Connections(), $retirement, 1.0);
-		$this->assertSame($envelope, $guard->run($held, $envelope, new StackMiddleware($handler)));
 	}
 
 	/** @return list<string> how each attempt ended */

@@ -6,10 +6,7 @@ namespace RedisLock\Symfony\Tests;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Symfony\LockFactory;
-use RedisLock\Symfony\RedisLockBundle;
-use RedisLock\Symfony\RedisLockSymfonyBundle;
 use RedisLock\Symfony\SemaphoreStore;
-use RedisLock\Symfony\Tests\App\Message\DirectJob;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Redis;
 use Symfony\Component\Lock\Key;
@@ -18,7 +15,7 @@ use Symfony\Component\Lock\Store\RedisStore;
 use Symfony\Component\Semaphore\SemaphoreFactory;
 use Symfony\Component\Semaphore\Store\RedisStore as RedisSemaphoreStore;
 
-/** An application that comes from Symfony's stores, or from an earlier release. */
+/** An application that comes from Symfony's stores. */
 final class UpgradeTest extends TestCase
 {
 	private ?App $app = null;
@@ -76,19 +73,6 @@ final class UpgradeTest extends TestCase
 			$all[0]->release();
 			$this->assertTrue($both->createSemaphore('a', 2)->acquire(), 'a refused caller kept a permit');
 		}
-	}
-
-	#[TestWith([[RedisLockBundle::class]])]
-	#[TestWith([[RedisLockBundle::class, RedisLockSymfonyBundle::class]])]
-	public function testTheFormerNameOfTheBundle($bundles): void
-	{
-		$app = $this->app = new App(Redis::shared(), ['bundles' => $bundles]);
-		$app->dispatch(new DirectJob('a', 'A'));
-		$this->assertSame(['begin', 'end'], $app->record('A'));
-		$lock = $app->wired->locks->createLock('job:a');
-		$lock->acquire();
-		$this->assertGreaterThan(0, $app->rows()[0]['fence']);
-		$this->assertGreaterThan($app->rows()[0]['fence'], $lock->fence());
 	}
 
 	#[TestWith([true])]

@@ -15,9 +15,6 @@ use RedisLock\Worker\Printable;
  */
 final class Requirement
 {
-	/** Unset unless it is on, so that other requirements have the same properties as in 1.1.0. */
-	private true $fenceWrites;
-
 	public function __construct(
 		public readonly string $name,
 		public readonly float $ttl,
@@ -26,11 +23,8 @@ final class Requirement
 		public readonly float $renewFor = 0.0,
 		public readonly float $minHold = 0.0,
 		public readonly bool $dropIfHeld = false,
-		bool $fenceWrites = false,
+		public readonly bool $fenceWrites = false,
 	) {
-		if ($fenceWrites) {
-			$this->fenceWrites = true;
-		}
 		if ($name === '') {
 			throw new LogicException('The lock name must not be empty.');
 		}
@@ -71,10 +65,5 @@ final class Requirement
 				RedisLock::MAX_WAIT,
 			));
 		}
-	}
-
-	public function fencesWrites(): bool
-	{
-		return isset($this->fenceWrites);
 	}
 }

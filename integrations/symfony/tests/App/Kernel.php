@@ -19,7 +19,7 @@ use Symfony\Component\Semaphore\SemaphoreFactory;
  *
  *   APP_FOLDER    a folder for the cache and the log
  *   APP_SETTINGS  JSON: what stands for "redislock", "lock" and "semaphore", the retry_delay in milliseconds, the serializer
- *                 of messages, our "bundles", a file with "services", false for "messenger", and the options of the "transport", which
+ *                 of messages, a file with "services", false for "messenger", and the options of the "transport", which
  *                 looks for messages all the time without. "libraries" adds the services of LostLockTest
  */
 final class Kernel extends BaseKernel
@@ -36,9 +36,7 @@ final class Kernel extends BaseKernel
 		yield new FrameworkBundle();
 		yield new DoctrineBundle();
 		yield new MonologBundle();
-		foreach (json_decode((string) getenv('APP_SETTINGS'), true)['bundles'] ?? [RedisLockSymfonyBundle::class] as $bundle) {
-			yield new $bundle();
-		}
+		yield new RedisLockSymfonyBundle();
 	}
 
 	public function getProjectDir(): string

@@ -63,7 +63,9 @@ final class MessageTextsTest extends WakeTestCase
 	public function testAKeptLockCanMoveOnToATransportThatUsesJson(): void
 	{
 		$app = $this->start('sqlite');
-		$stamp = unserialize(serialize(new KeptLockStamp("a\xff", 'token', 1)));
+		// As 1.9.3 queues it, with the exact name.
+		$stamp = unserialize('O:41:"RedisLock\Symfony\Messenger\KeptLockStamp":3:{s:4:"name";s:2:"a' . "\xff"
+			. '";s:5:"token";s:5:"token";s:5:"fence";i:1;}');
 		$json = $app->service('json');
 		$moved = $json->decode($json->encode(new Envelope(new Task('A'), [$stamp])));
 		$this->assertTrue($moved->last(KeptLockStamp::class)->isFor("a\xff"));

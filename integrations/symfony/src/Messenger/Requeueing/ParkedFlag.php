@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Messenger\Requeueing;
 
-use RedisLock\MutexFactory;
+use RedisLock\LockProvider;
 use ValueError;
 
 /**
@@ -21,7 +21,7 @@ final class ParkedFlag
 
 	private readonly string $name;
 
-	public function __construct(private readonly MutexFactory $client, string $tag)
+	public function __construct(private readonly LockProvider $client, string $tag)
 	{
 		$this->name = "redislock:parked:$tag";
 	}

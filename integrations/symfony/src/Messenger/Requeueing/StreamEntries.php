@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger\Requeueing;
 
 use Closure;
+use RedisLock\LockProvider;
 use RedisLock\Mutex;
-use RedisLock\MutexFactory;
 use RedisLock\Symfony\ClientFactory;
 use RedisLock\Symfony\Messenger\Requirement;
 use RedisLock\Symfony\Messenger\Requirements;
@@ -38,7 +38,7 @@ final class StreamEntries implements EventSubscriberInterface
 	/** @var array<string, Mutex> by transport and ID, until the entry is settled. A batch can have several */
 	private array $reserved = [];
 
-	/** @param Closure(): MutexFactory $client */
+	/** @param Closure(): LockProvider $client */
 	public function __construct(private readonly Closure $client, private readonly Requirements $requirements)
 	{
 	}

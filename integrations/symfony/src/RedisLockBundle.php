@@ -1,9 +1,0 @@
-<?php
-declare(strict_types=1);
-
-namespace RedisLock\Symfony;
-
-/** @deprecated Use RedisLockSymfonyBundle, which Symfony Flex registers automatically. */
-final class RedisLockBundle extends RedisLockSymfonyBundle
-{
-}
