@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony;
 
+use Closure;
 use Symfony\Component\Console\Event\ConsoleCommandEvent;
 use Symfony\Component\Console\Event\ConsoleTerminateEvent;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
@@ -19,7 +20,7 @@ use WeakMap;
  */
 final class CommandLocks implements EventSubscriberInterface
 {
-	/** @var WeakMap<FencingLock, int>|null each lock of a command, with its serial number */
+	/** @var WeakMap<object, array{int, Closure}>|null each lock of a command, with its serial number and release */
 	private static ?WeakMap $locks = null;
 	private static int $serial = 0;
 
@@ -32,10 +33,15 @@ final class CommandLocks implements EventSubscriberInterface
 		$this->commands = new WeakMap();
 	}
 
-	public static function add(FencingLock $lock): void
+	/**
+	 * @template T of object
+	 * @param T $lock
+	 * @param Closure(T): void $release must be static, or the lock's destructor would never release it
+	 */
+	public static function add(object $lock, Closure $release): void
 	{
 		self::$locks ??= new WeakMap();
-		self::$locks[$lock] = ++self::$serial;
+		self::$locks[$lock] = [++self::$serial, $release];
 	}
 
 	public static function getSubscribedEvents(): array
@@ -76,14 +82,14 @@ final class CommandLocks implements EventSubscriberInterface
 	private static function releaseAfter(?int $serial): void
 	{
 		$ended = [];
-		foreach (self::$locks ?? [] as $lock => $number) {
+		foreach (self::$locks ?? [] as $lock => [$number, $release]) {
 			if ($serial !== null && $number > $serial) {
-				$ended[] = $lock;
+				$ended[] = [$lock, $release];
 			}
 		}
-		foreach ($ended as $lock) {
+		foreach ($ended as [$lock, $release]) {
 			unset(self::$locks[$lock]);
-			$lock->releaseAfterWork();
+			$release($lock);
 		}
 	}
 }

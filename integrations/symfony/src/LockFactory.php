@@ -27,7 +27,7 @@ class LockFactory extends SymfonyLockFactory
 
 	public function createLockFromKey(Key $key, ?float $ttl = 300.0, bool $autoRelease = true): FencingLock
 	{
-		return new FencingLock($key, $this->lockStore, $ttl, $autoRelease, $this->logger, $this->isFenced);
+		return new FencingLock($key, $this->lockStore, $ttl, $autoRelease, $this->logger, $this->isFenced, self::class);
 	}
 
 	/**

@@ -5,6 +5,7 @@ namespace RedisLock\Symfony;
 
 use Closure;
 use RedisLock\Symfony\Locks\FatalError;
+use RedisLock\Symfony\Locks\KeyState;
 use RedisLock\Worker\Uninterrupted;
 use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\Lock;
@@ -29,7 +30,7 @@ trait TakesInOneStep
 		// Frame 1 is the store's public method.
 		$caller = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS, 3)[2]['object'] ?? null;
 		Uninterrupted::run(function () use ($key, $take, $caller): void {
-			$isHandedOver = $key->hasState(LockStore::class) || $key->hasState(SemaphoreStore::class);
+			$isHandedOver = $key->hasState(KeyState::LOCK) || $key->hasState(KeyState::SEMAPHORE);
 			$take();
 			if ($caller instanceof Lock || $caller instanceof Semaphore) {
 				$this->justTaken = $key;

@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Checkpoint;
 
-use RedisLock\Symfony\Messenger\Locking\Dispatch;
+use Closure;
 use RedisLock\Worker\MethodTable;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Mailer\Event\MessageEvent;
@@ -50,6 +50,16 @@ final class SafePoint
 		'Doctrine/ORM/UnitOfWork' => 'commit|execute\w+|loadCollection|persist|doPersist|persistNew',
 	];
 
+	/**
+	 * Runs the middleware of one message. Its frame tells isHere() where that message's dispatch has begun.
+	 *
+	 * @param Closure(): Envelope $middleware
+	 */
+	public static function throughDispatch(Closure $middleware): Envelope
+	{
+		return $middleware();
+	}
+
 	/** @param object $lock its guard() runs the handler. The callers of that method do not count */
 	public static function isHere(object $lock): bool
 	{
@@ -57,7 +67,8 @@ final class SafePoint
 		$isGuard = static fn (array $one): bool => $one['function'] === 'guard' && ($one['object'] ?? null) === $lock;
 		// Without guard(), stop at the dispatch, because a synchronous message's middleware commits after guard() has
 		// returned.
-		$isDispatch = static fn (array $one): bool => ($one['object'] ?? null) instanceof Dispatch;
+		$isDispatch = static fn (array $one): bool => $one['function'] === 'throughDispatch'
+			&& ($one['class'] ?? null) === self::class;
 		$end = array_key_first(array_filter($frames, $isGuard) ?: array_filter($frames, $isDispatch));
 		$callee = null;
 		foreach (array_slice($frames, 0, $end) as $frame) {

@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Locks;
 
 use RedisLock\Symfony\Holding;
-use RedisLock\Symfony\LockStore;
 use Symfony\Component\Lock\Key;
 use WeakMap;
 use WeakReference;
@@ -51,7 +50,7 @@ final class Readers
 					return true;
 				}
 				$other->forget();
-				$key->get()?->removeState(LockStore::class);
+				$key->get()?->removeState(KeyState::LOCK);
 			}
 		}
 		return false;

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger;
 
 use Closure;
+use RedisLock\Symfony\Messenger\Gates\Gatekeeper;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
@@ -17,7 +18,7 @@ use Symfony\Component\Messenger\Middleware\StackInterface;
 final class LockGate implements MiddlewareInterface
 {
 	/**
-	 * @param Closure(): LockMiddleware $locks lazy, because its logger may depend on a bus that is built by hand
+	 * @param Closure(): Gatekeeper $locks lazy, because its logger may depend on a bus that is built by hand
 	 * @param bool $standsAlone its bus has no LockMiddleware
 	 */
 	public function __construct(private readonly Closure $locks, private readonly bool $standsAlone = false)

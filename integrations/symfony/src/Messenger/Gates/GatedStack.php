@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Messenger\Gates;
 
 use RedisLock\Symfony\Messenger\LockGate;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
@@ -36,7 +35,7 @@ final class GatedStack implements StackInterface, MiddlewareInterface
 
 	/** @param bool $mayLackGate the bus may be built by hand, and has no locator that says which messages are sent */
 	public function __construct(
-		private readonly LockMiddleware $locks,
+		private readonly Gatekeeper $locks,
 		private StackInterface $stack,
 		private readonly bool $mayLackGate,
 	) {

@@ -4,7 +4,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Messenger\Gates;
 
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
@@ -16,7 +15,7 @@ use Symfony\Component\Messenger\Middleware\StackInterface;
  */
 final class GatedStackMiddleware implements MiddlewareInterface
 {
-	public function __construct(private readonly LockMiddleware $locks)
+	public function __construct(private readonly Gatekeeper $locks)
 	{
 	}
 
