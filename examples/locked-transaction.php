@@ -3,7 +3,7 @@
 /*
  * Locks, begins, commits and releases, in that order. See docs/recipes.md#release-after-the-commit.
  *
- * It is not fenced: if Redis loses the lock, two workers can both commit. docs/fence-guard.md prevents that.
+ * It is not fenced: if Redis loses the lock, two workers can both commit. docs/fencing.md prevents that.
  * A LostException can follow the commit, so make the work safe to repeat before you retry it.
  */
 

@@ -1,6 +1,6 @@
 <?php
 
-/* The default age that docs/once.md gives for the clean-up of docs/fence-guard.md. */
+/* The default age that docs/once.md gives for the clean-up of docs/fencing.md. */
 
 declare(strict_types=1);
 

@@ -1,6 +1,6 @@
 <?php
 
-/* The lock set of docs/fence-guard.md is rejected if any one of its locks has a newer holder. */
+/* The lock set of docs/fencing.md is rejected if any one of its locks has a newer holder. */
 
 declare(strict_types=1);
 

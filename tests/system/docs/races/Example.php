@@ -22,6 +22,7 @@ final class Example
 	 * @param list<string> $unknown the outcomes after which a run may have committed or not
 	 * @param ?string $needsRowIn with this table empty, the example must throw
 	 * @param bool $isFenced false: it promises nothing once its lease has ended
+	 * @param string $blockWith on a page with several examples, skips the blocks that lack this text
 	 */
 	public function __construct(
 		public readonly string $file,
@@ -33,8 +34,9 @@ final class Example
 		public readonly array $unknown = ['killed'],
 		public readonly ?string $needsRowIn = null,
 		public readonly bool $isFenced = true,
+		string $blockWith = '',
 	) {
-		$code = self::read(dirname(__DIR__, 4) . "/$file") . $append;
+		$code = self::read(dirname(__DIR__, 4) . "/$file", $blockWith) . $append;
 		foreach ($edits as $text => $replacement) {
 			if (!str_contains($code, $text)) {
 				throw new LogicException("$file no longer has: $text");
@@ -49,12 +51,13 @@ final class Example
 		$this->code = preg_replace($setUp, '', $code);
 	}
 
-	private static function read(string $path): string
+	private static function read(string $path, string $blockWith): string
 	{
 		if (str_ends_with($path, '.php')) {
 			return file_get_contents($path);
 		}
 		$usesDatabase = fn ($block) => $block->language === 'php' && preg_match('/\$(db|pdo)\b/', $block->code);
-		return current(array_filter(blocks_of($path), $usesDatabase))->code;
+		$blocks = array_filter(blocks_of($path), fn ($block) => str_contains($block->code, $blockWith));
+		return current(array_filter($blocks, $usesDatabase))->code;
 	}
 }
