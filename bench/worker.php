@@ -125,9 +125,9 @@ function library(string $name, array $dsns): array
 			$nothing = new \Illuminate\Container\Container();
 			$dispatch = messenger(static fn (Job $job, \RedisLock\Symfony\Messenger\MessageLock $lock) => $lock->fence, new \RedisLock\Symfony\Messenger\LockMiddleware(
 				static fn () => $client,
-				new \RedisLock\Symfony\Messenger\Requirements(LEASE, 0.0),
-				new \RedisLock\Symfony\Messenger\KeptLocks(),
-				new \RedisLock\Symfony\Messenger\Backoff(),
+				new \RedisLock\Symfony\Requirements\Requirements(LEASE, 0.0),
+				new \RedisLock\Symfony\Handling\KeptLocks(),
+				new \RedisLock\Symfony\Requeueing\Backoff(),
 				$nothing,
 				new \Symfony\Component\Messenger\Transport\Sender\SendersLocator([], $nothing),
 				confirmRelease: $name !== 'Messenger, unconfirmed',

@@ -31,7 +31,7 @@ final class DelayedIntervalTest extends TestCase
 			if ($needsListener && !class_exists($listener)) {
 				class_alias(Recorder::class, $listener);
 			}
-			$factory = new RedisLock\Symfony\Messenger\DoctrineTransportFactory($recorder = new Recorder());
+			$factory = new RedisLock\Symfony\Requeueing\DoctrineTransportFactory($recorder = new Recorder());
 			foreach (json_decode($cases, true) as [$query, $options]) {
 				$factory->createTransport("doctrine://default?$query", $options, new T\Serialization\PhpSerializer());
 			}

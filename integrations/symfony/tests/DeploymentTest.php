@@ -6,7 +6,7 @@ namespace RedisLock\Symfony\Tests;
 use Cluster;
 use PHPUnit\Framework\TestCase;
 use RedisLock\ServerException;
-use RedisLock\Symfony\ClientFactory;
+use RedisLock\Symfony\Config\ClientFactory;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RedisServer;

@@ -10,7 +10,7 @@ use RedisLock\Client;
 use RedisLock\ConnectionException;
 use RedisLock\RedisLockError;
 use RedisLock\ServerException;
-use RedisLock\Symfony\LockName;
+use RedisLock\Symfony\Locks\LockName;
 use RedisLock\Symfony\LockStore;
 use RedisLock\Symfony\Tests\Support\Child;
 use RedisLock\Symfony\Tests\Support\Eventually;

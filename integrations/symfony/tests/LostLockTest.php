@@ -10,11 +10,11 @@ use PHPUnit\Framework\TestCase;
 use Random\Engine\Mt19937;
 use Random\Randomizer;
 use RedisLock\LostException;
-use RedisLock\Symfony\Messenger\Backoff;
-use RedisLock\Symfony\Messenger\KeptLocks;
+use RedisLock\Symfony\Handling\KeptLocks;
 use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Messenger\Requirements;
+use RedisLock\Symfony\Requeueing\Backoff;
+use RedisLock\Symfony\Requirements\Requirements;
 use RedisLock\Symfony\Tests\App\Libraries;
 use RedisLock\Symfony\Tests\App\Message\BatchJob;
 use RedisLock\Symfony\Tests\App\Message\LibraryJob;
@@ -186,7 +186,7 @@ final class LostLockTest extends TestCase
 	{
 		$code = <<<'PHP'
 			require $argv[1];
-			new RedisLock\Symfony\Messenger\HandlerGuard();
+			new RedisLock\Symfony\Handling\HandlerGuard();
 			new RedisLock\Symfony\Checkpoint\Checkpoints();
 			$loaded = [...get_declared_classes(), ...get_declared_interfaces()];
 			echo json_encode(preg_grep('/^(Doctrine|Symfony.*(EventDispatcher|Mailer|Cache))/', $loaded));

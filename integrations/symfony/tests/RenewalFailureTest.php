@@ -6,13 +6,13 @@ namespace RedisLock\Symfony\Tests;
 
 use PHPUnit\Framework\TestCase;
 use RedisLock\LostException;
+use RedisLock\Symfony\Handling\KeptLocks;
 use RedisLock\Symfony\LockStore;
-use RedisLock\Symfony\Messenger\Backoff;
-use RedisLock\Symfony\Messenger\KeptLocks;
 use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
-use RedisLock\Symfony\Messenger\Requirements;
+use RedisLock\Symfony\Requeueing\Backoff;
+use RedisLock\Symfony\Requirements\Requirements;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Log;
 use RedisLock\Symfony\Tests\Support\Redis;

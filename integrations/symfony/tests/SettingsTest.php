@@ -6,8 +6,8 @@ namespace RedisLock\Symfony\Tests;
 
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
-use RedisLock\Symfony\Dsn;
-use RedisLock\Symfony\Durations;
+use RedisLock\Symfony\Config\Dsn;
+use RedisLock\Symfony\Config\Durations;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
 use RedisLock\Symfony\Tests\App\Message\DirectJob;
 use RedisLock\Symfony\Tests\Support\App;

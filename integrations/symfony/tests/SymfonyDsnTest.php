@@ -6,8 +6,8 @@ namespace RedisLock\Symfony\Tests;
 
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
-use RedisLock\Symfony\ClientFactory;
-use RedisLock\Symfony\Dsn;
+use RedisLock\Symfony\Config\ClientFactory;
+use RedisLock\Symfony\Config\Dsn;
 use RedisLock\Symfony\Tests\Support\Redis;
 use Symfony\Component\Cache\Adapter\RedisAdapter;
 

@@ -6,12 +6,12 @@ declare(strict_types=1);
 
 use Illuminate\Contracts\Debug\ExceptionHandler;
 use RedisLock\Laravel\Fenced;
-use RedisLock\Symfony\ClientFactory;
-use RedisLock\Symfony\Messenger\Backoff;
-use RedisLock\Symfony\Messenger\KeptLocks;
+use RedisLock\Symfony\Config\ClientFactory;
+use RedisLock\Symfony\Handling\KeptLocks;
 use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Messenger\Requirements;
+use RedisLock\Symfony\Requeueing\Backoff;
+use RedisLock\Symfony\Requirements\Requirements;
 use Symfony\Component\DependencyInjection\ServiceLocator;
 use Symfony\Component\Messenger\Handler\HandlersLocator;
 use Symfony\Component\Messenger\MessageBus;

@@ -4,8 +4,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Config;
 
-use RedisLock\Symfony\Audit\Settings;
-
 /**
  * Knows whether Messenger would delete a message that fails, and so whether a refusal would lose it.
  *

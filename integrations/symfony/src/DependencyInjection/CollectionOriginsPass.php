@@ -4,8 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\DependencyInjection;
 
+use RedisLock\Symfony\Handling\FencedWrites;
 use RedisLock\Symfony\Reload\CollectionOrigins;
-use RedisLock\Symfony\Writes\FencedWrites;
 use Symfony\Bridge\Doctrine\ContainerAwareEventManager;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;

@@ -3,9 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\DependencyInjection;
 
-use RedisLock\Symfony\Messenger\Connections;
-use RedisLock\Symfony\Messenger\Requeueing\DoctrineQueue;
-use RedisLock\Symfony\Messenger\Requeueing\Waker;
+use RedisLock\Symfony\Requeueing\DoctrineQueue;
+use RedisLock\Symfony\Requeueing\Waker;
+use RedisLock\Symfony\Support\Connections;
 use Symfony\Component\DependencyInjection\Argument\IteratorArgument;
 use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;

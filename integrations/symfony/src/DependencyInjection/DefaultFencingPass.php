@@ -5,10 +5,10 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Symfony\Config\FailureTransports;
-use RedisLock\Symfony\Messenger\Locking\Readiness;
-use RedisLock\Symfony\Messenger\Requirements;
+use RedisLock\Symfony\Handling\FencedWrites;
+use RedisLock\Symfony\Handling\Readiness;
+use RedisLock\Symfony\Requirements\Requirements;
 use RedisLock\Symfony\Writes\Databases;
-use RedisLock\Symfony\Writes\FencedWrites;
 use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;

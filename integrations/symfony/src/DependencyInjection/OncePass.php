@@ -5,9 +5,9 @@ namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Checkpoint\DbalMiddleware;
+use RedisLock\Symfony\Handling\FencedWrites;
 use RedisLock\Symfony\Once;
 use RedisLock\Symfony\Writes\Databases;
-use RedisLock\Symfony\Writes\FencedWrites;
 use Symfony\Component\DependencyInjection\Compiler\AnalyzeServiceReferencesPass;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;

@@ -4,7 +4,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Locks;
 
-use RedisLock\Symfony\Holding;
 use Symfony\Component\Lock\Key;
 use WeakMap;
 use WeakReference;

@@ -7,6 +7,7 @@ use Doctrine\DBAL\Connection;
 use Psr\Cache\CacheItemInterface;
 use RedisLock\Pdo\Writes\OnExit;
 use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Symfony\Writes\OnceCall;
 use RedisLock\Worker\Uninterrupted;
 use Symfony\Component\Cache\Adapter\ProxyAdapter;
 use Throwable;

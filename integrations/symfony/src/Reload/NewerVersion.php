@@ -8,7 +8,7 @@ use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Mapping\ClassMetadata;
 use RedisLock\Pdo\Writes\Claim;
-use RedisLock\Symfony\Once\OnceCall;
+use RedisLock\Symfony\Writes\OnceCall;
 use UnitEnum;
 
 /**

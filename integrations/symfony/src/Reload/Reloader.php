@@ -6,7 +6,7 @@ namespace RedisLock\Symfony\Reload;
 
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\OptimisticLockException;
-use RedisLock\Symfony\Messenger\Connections;
+use RedisLock\Symfony\Support\Connections;
 use RedisLock\Symfony\Writes\Databases;
 
 /**

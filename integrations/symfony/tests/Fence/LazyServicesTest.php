@@ -7,11 +7,11 @@ namespace RedisLock\Symfony\Tests\Fence;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
+use RedisLock\Symfony\Handling\FencedWrites;
+use RedisLock\Symfony\Handling\HandlerGuard;
+use RedisLock\Symfony\Handling\Locker;
 use RedisLock\Symfony\LockStore;
-use RedisLock\Symfony\Messenger\HandlerGuard;
-use RedisLock\Symfony\Messenger\Locking\Locker;
 use RedisLock\Symfony\Tests\Fence\App\Work;
-use RedisLock\Symfony\Writes\FencedWrites;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
 /** The services for locked messages are only created for the first such message. */

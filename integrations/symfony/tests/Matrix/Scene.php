@@ -6,8 +6,8 @@ namespace RedisLock\Symfony\Tests\Matrix;
 
 use Closure;
 use RedisLock\Client;
-use RedisLock\Symfony\Audit\Audit;
-use RedisLock\Symfony\Audit\DoctorOptions;
+use RedisLock\Symfony\Doctor\Audit;
+use RedisLock\Symfony\Doctor\DoctorOptions;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Support\Log;
 use RedisLock\Symfony\Tests\Support\Redis;

@@ -7,7 +7,7 @@ namespace RedisLock\Symfony\Tests\Wake;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
-use RedisLock\Symfony\LockName;
+use RedisLock\Symfony\Locks\LockName;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Support\Redis;

@@ -1,0 +1,147 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Bus;
+
+use Closure;
+use Psr\Log\LoggerInterface;
+use Psr\Log\NullLogger;
+use RedisLock\Symfony\Messenger\LockMiddleware;
+use RedisLock\Symfony\Messenger\MessageLock;
+use ReflectionFunction;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
+use Symfony\Component\Messenger\Handler\HandlerDescriptor;
+use Symfony\Component\Messenger\Handler\HandlersLocator;
+use Symfony\Component\Messenger\Handler\HandlersLocatorInterface;
+use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
+use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
+use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Middleware\StackMiddleware;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
+use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
+use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
+use Throwable;
+
+/**
+ * Withholds the MessageLock from a handler whose parameter has another type. It runs directly before handle_message,
+ * inside all transactions of the bus.
+ *
+ * Outside a worker, Messenger gives a batch handler no Acknowledger, so the lock would take that argument's place. This
+ * middleware provides one, and flushes the batch at once, as the handler would without it.
+ *
+ * @internal
+ */
+final class HandlerMiddleware implements MiddlewareInterface
+{
+	public function __construct(
+		private readonly LockMiddleware $locks,
+		private readonly ?LoggerInterface $logger,
+		private readonly HandlersLocatorInterface $handlers,
+	) {
+	}
+
+	public function handle(Envelope $envelope, StackInterface $stack): Envelope
+	{
+		$this->locks->beforeHandler();
+		$arguments = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
+		if (!($arguments[0] ?? null) instanceof MessageLock) {
+			return $stack->next()->handle($envelope, $stack);
+		}
+		$handlers = [...$this->handlers->getHandlers($envelope)];
+		$takers = array_filter($handlers, self::takesLock(...));
+		$withoutLock = new HandlerArgumentsStamp(array_slice($arguments, 1));
+		// If we found no handler at all, keep the lock, because handle_message may use another locator.
+		if ($takers === [] && $handlers !== []) {
+			return $stack->next()->handle($envelope->with($withoutLock), $stack);
+		}
+		$next = function (Envelope $envelope) use ($stack, $handlers, $takers, $withoutLock): Envelope {
+			// handle_message skips the handlers that have run.
+			$envelope = $takers === $handlers ? $envelope : $this->handleEach($envelope, $handlers, $withoutLock);
+			return $stack->next()->handle($envelope, $stack);
+		};
+		return $envelope->last(AckStamp::class) === null ? self::handleAtOnce($envelope, $next) : $next($envelope);
+	}
+
+	private static function takesLock(HandlerDescriptor $handler): bool
+	{
+		$parameters = (new ReflectionFunction($handler->getHandler()))->getParameters();
+		$type = ($parameters[$handler->getBatchHandler() === null ? 1 : 2] ?? null)?->getType();
+		$fits = static fn (string $name): bool => in_array($name, ['mixed', 'object'], true)
+			|| is_a(MessageLock::class, $name, true);
+		foreach (explode('|', (string) ($type ?? 'mixed')) as $alternative) {
+			$names = explode('&', trim($alternative, '?()'));
+			if (array_filter($names, $fits) === $names) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/**
+	 * Messenger gives all handlers of a message the same arguments, so each gets a handle_message of its own.
+	 *
+	 * @param array<HandlerDescriptor> $handlers
+	 */
+	private function handleEach(Envelope $envelope, array $handlers, HandlerArgumentsStamp $without): Envelope
+	{
+		$with = $envelope->last(HandlerArgumentsStamp::class) ?? $without;
+		$problems = [];
+		foreach ($handlers as $handler) {
+			$envelope = $envelope->with(self::takesLock($handler) ? $with : $without);
+			$middleware = new HandleMessageMiddleware(new HandlersLocator(['*' => [$handler]]));
+			$middleware->setLogger($this->logger ?? new NullLogger());
+			try {
+				$envelope = $middleware->handle($envelope, new StackMiddleware());
+			} catch (HandlerFailedException $failure) {
+				$problems += $failure->getWrappedExceptions();
+			}
+		}
+		return $problems === [] ? $envelope : throw new HandlerFailedException($envelope, $problems);
+	}
+
+	/** @param Closure(Envelope): Envelope $next */
+	private static function handleAtOnce(Envelope $envelope, Closure $next): Envelope
+	{
+		$results = [];
+		$problems = [];
+		$failure = null;
+		$acknowledge = static function (Envelope $handled, ?Throwable $problem) use (&$results, &$problems): void {
+			if ($problem instanceof HandlerFailedException) {
+				$problems += $problem->getWrappedExceptions();
+			} elseif (($result = $handled->last(HandledStamp::class)) !== null) {
+				$results[$result->getHandlerName()] = $result;
+			}
+		};
+		try {
+			$handled = $next($envelope->with(new AckStamp($acknowledge)));
+		} catch (HandlerFailedException $failure) {
+			$handled = $failure->getEnvelope();
+			$problems += $failure->getWrappedExceptions();
+		}
+		$batches = $handled->all(NoAutoAckStamp::class);
+		if ($batches === []) {
+			return $failure === null ? $handled->withoutAll(AckStamp::class) : throw $failure;
+		}
+		foreach ($batches as $batch) {
+			$descriptor = $batch->getHandlerDescriptor();
+			try {
+				$descriptor->getBatchHandler()?->flush(true);
+			} catch (Throwable $problem) {
+				$problems[$descriptor->getName()] = $problem;
+			}
+		}
+		// Until here, the result of a batch handler is the size of its batch.
+		$stamps = [];
+		foreach ($handled->all(HandledStamp::class) as $stamp) {
+			if (!isset($problems[$stamp->getHandlerName()])) {
+				$stamps[] = $results[$stamp->getHandlerName()] ?? $stamp;
+			}
+		}
+		$handled = $handled->withoutAll(AckStamp::class)->withoutAll(NoAutoAckStamp::class)
+			->withoutAll(HandledStamp::class)->with(...$stamps);
+		return $problems === [] ? $handled : throw new HandlerFailedException($handled, $problems);
+	}
+}

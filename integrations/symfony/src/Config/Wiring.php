@@ -1,0 +1,31 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Config;
+
+/**
+ * What the application's container shows about the use of the bundle. AuditPass collects it.
+ *
+ * @internal
+ */
+final class Wiring
+{
+	/**
+	 * @param Settings $resources what each resource of framework.lock names: a DSN, "redislock" or a service's class
+	 * @param bool $usesStore a service other than those resources asks for the bundle's LockFactory or LockStore
+	 * @param bool $locksMessages the bundle's middleware exists, or one that the application has built
+	 * @param list<class-string> $messages the known classes of messages that name a lock
+	 * @param bool $isDebug the kernel is in debug mode, as it is in development and in tests
+	 */
+	public function __construct(
+		public readonly Settings $resources,
+		public readonly bool $hasOwnClient,
+		public readonly bool $usesStore,
+		public readonly bool $usesSemaphores,
+		public readonly bool $locksMessages,
+		public readonly array $messages,
+		public readonly bool $isDebug,
+	) {
+	}
+}

@@ -1,0 +1,124 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Console;
+
+use RedisLock\Pdo\Diagnosis;
+use RedisLock\Symfony\Config\Dsn;
+use RedisLock\Symfony\Doctor\Audit;
+use RedisLock\Symfony\Doctor\DoctorOptions;
+use RedisLock\Symfony\Doctor\SettingsCheck;
+use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Worker\DoctorInput;
+use RedisLock\Worker\Host;
+use RedisLock\Worker\Sources;
+use RedisLock\Worker\ToolFiles;
+use RedisLock\Worker\ToolHelp;
+use RedisLock\Worker\ToolProcess;
+use RuntimeException;
+use Symfony\Bundle\FrameworkBundle\Console\Application;
+use Symfony\Component\Console\Attribute\AsCommand;
+use Symfony\Component\Console\Command\Command;
+use Symfony\Component\Console\Input\ArgvInput;
+use Symfony\Component\Console\Input\InputArgument;
+use Symfony\Component\Console\Input\InputInterface;
+use Symfony\Component\Console\Output\OutputInterface;
+
+/**
+ * bin/console redislock: runs the command-line tool where the locks of the bundle are. The exit status is that of the tool.
+ *
+ * `bin/console list` reads the attribute and makes no object, because REDISLOCK_DSN may be missing there, as in a build.
+ *
+ * @internal
+ */
+#[AsCommand('redislock', 'List the locks of this application (ls), monitor them (top) or check the setup (doctor)')]
+final class ToolCommand extends Command
+{
+	/** @param string|list<string>|null $dsn as in ClientFactory::create() */
+	public function __construct(
+		#[\SensitiveParameter] private readonly string|array|null $dsn,
+		private readonly ?string $prefix,
+		private readonly ?Databases $databases = null,
+		private readonly ?SettingsCheck $settings = null,
+		private readonly ?Audit $audit = null,
+		private readonly ?DoctorOptions $doctor = null,
+	) {
+		parent::__construct();
+	}
+
+	protected function configure(): void
+	{
+		$this->addArgument('arguments', InputArgument::IS_ARRAY, 'The command to run and its arguments, such as "ls", "top" or "doctor"');
+		// The options are those of the tool.
+		$this->ignoreValidationErrors();
+	}
+
+	public function getProcessedHelp(): string
+	{
+		return ToolHelp::text('php bin/console');
+	}
+
+	protected function execute(InputInterface $input, OutputInterface $output): int
+	{
+		try {
+			$tool = ToolProcess::find();
+		} catch (RuntimeException $problem) {
+			$output->writeln("<error>{$problem->getMessage()}</error>");
+			return $problem->getCode();
+		}
+		$dsn = Dsn::parse(implode(',', (array) $this->dsn));
+		$dsn = $dsn->servers === [] ? null : $dsn;
+		// Also what php.ini says: without this variable the tool would send its user here.
+		$environment = array_filter([
+			'REDISLOCK_SERVERS' => $dsn === null ? (ini_get('redislock.servers') ?: null) : implode(',', $dsn->servers),
+			'REDISLOCK_PREFIX' => $this->prefix ?? $dsn?->prefix(),
+		], is_string(...));
+		/** @var list<string> $words */
+		$words = $_SERVER['argv'];
+		$words = array_slice($words, (int) array_search('redislock', $words, true) + 1);
+		// The job of `run` may have any name, and must not get a timeout that was chosen for web requests.
+		$command = DoctorInput::command($words);
+		$options = array_slice($words, 0, array_search('--', $words, true) ?: null);
+		if ($command === 'run' && preg_grep('/^(-[ps]|--prefix|--servers)/', $options) === []) {
+			$this->audit?->beforeRun();
+		}
+		if ($command === 'doctor') {
+			$words = $this->doctor?->withTtl($words) ?? $words;
+			$environment += $this->doctor?->environment() ?? [];
+			$environment += Diagnosis::environment([
+				...($dsn === null ? $this->checkEmptyDsn() : []),
+				...($this->settings?->findings() ?? []),
+				...($this->audit?->findings() ?? []),
+				...($this->databases?->examine($this->usesFenceTable()) ?? []),
+			]);
+		}
+		$status = $tool->run($words, $environment);
+		// Once its release is deleted, the console cannot load the classes that it needs to shut down, and would report
+		// a failure. Code that calls this command passes another kind of input, and must get control back.
+		if ($input::class === ArgvInput::class && ToolFiles::wasSourceDeleted($input)) {
+			exit($status);
+		}
+		return $status;
+	}
+
+	/** A message can ask for fenced writes by itself, and Once needs no setting. */
+	private function usesFenceTable(): bool
+	{
+		$console = $this->getApplication();
+		$code = $console instanceof Application ? Sources::of($console->getKernel()->getProjectDir()) : '';
+		$use = '/\bfenceWrites\s*:\s*true\b|RedisLock\\\\Symfony\\\\(\{[^}]*)?\b(Once|Fenced)\b/';
+		return preg_match($use, $code) === 1;
+	}
+
+	/** @return list<array<string, string>> */
+	private function checkEmptyDsn(): array
+	{
+		return Host::configured('redislock.servers') ? [] : [[
+			'id' => 'no-address',
+			'severity' => $this->dsn === null ? 'hint' : 'warning',
+			'what' => 'redislock.dsn is empty and php.ini sets no server, so locks are stored on the default, localhost',
+			'remedy' => 'Set redislock.dsn or its environment variable. Otherwise workers on other machines will not '
+				. 'see these locks. Running workers keep using localhost, so stop them before you start new ones.',
+		]];
+	}
+}

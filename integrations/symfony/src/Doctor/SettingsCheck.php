@@ -1,0 +1,60 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Doctor;
+
+use ArrayObject;
+use Closure;
+use RedisLock\Symfony\Config\Durations;
+use RedisLock\Symfony\Requirements\Requirement;
+use Throwable;
+
+/**
+ * Checks the bundle's settings for `redislock doctor`. It builds the services that use them, so it applies their own
+ * rules. It takes no lock.
+ *
+ * @internal
+ */
+final class SettingsCheck
+{
+	/**
+	 * @param Closure(): ArrayObject<string, mixed> $durations as typed; a closure, because a variable may be missing
+	 * @param list<Closure(): mixed> $services
+	 */
+	public function __construct(private readonly Closure $durations, private readonly array $services)
+	{
+	}
+
+	/** @return list<array<string, string>> */
+	public function findings(): array
+	{
+		$problems = [];
+		$seconds = [];
+		$try = static function (Closure $check) use (&$problems): mixed {
+			try {
+				return $check();
+			} catch (Throwable $problem) {
+				$problems[] = $problem->getMessage();
+				return null;
+			}
+		};
+		foreach ($try($this->durations) ?? [] as $setting => $value) {
+			$seconds[$setting] = $try(static fn (): ?float => Durations::read($value, $setting));
+		}
+		array_map($try, $this->services);
+		if (isset($seconds['messenger.ttl'], $seconds['messenger.wait'], $seconds['messenger.renew_for'])) {
+			$ttl = $seconds['messenger.ttl'];
+			$renewFor = $seconds['messenger.renew_for'];
+			$renewFor = $renewFor > 0.0 ? max($renewFor, $ttl) : 0.0;
+			$wait = $seconds['messenger.wait'];
+			$try(static fn () => new Requirement('redislock.messenger', $ttl, $wait, false, $renewFor));
+		}
+		return array_map(static fn (string $problem): array => [
+			'id' => 'setting-invalid',
+			'severity' => 'problem',
+			'what' => $problem,
+			'remedy' => 'correct the setting in config/packages, or in the environment variable that provides it',
+		], array_values(array_unique($problems)));
+	}
+}

@@ -1,0 +1,166 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use Closure;
+use Psr\Log\LoggerInterface;
+use RedisLock\LockProvider;
+use RedisLock\Symfony\Locks\LockName;
+use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
+use RedisLock\Symfony\Messenger\RequeuedStamp;
+use RedisLock\Symfony\Requeueing\MessageLabel;
+use RedisLock\Symfony\Requeueing\Redelivery;
+use RedisLock\Symfony\Requeueing\Requeue;
+use RedisLock\Symfony\Requeueing\UnsendableException;
+use RedisLock\Symfony\Requirements\Requirement;
+use RedisLock\Worker\Holder;
+use RedisLock\Worker\Printable;
+use RedisLock\Worker\Report;
+use Symfony\Component\Lock\LockFactory;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Throwable;
+
+/**
+ * Decides about a message that did not get its lock: it is dropped, fails, is requeued, or is left to its holder.
+ *
+ * @internal
+ */
+final class Admission
+{
+	/**
+	 * @param Closure(): LockProvider $client
+	 * @param (Closure(): LockFactory)|null $deduplication the factory of Symfony's deduplicate_middleware
+	 */
+	public function __construct(
+		private readonly Closure $client,
+		private readonly Requeue $requeue,
+		private readonly Redelivery $redelivery,
+		private readonly ?Closure $deduplication,
+		private readonly ?LoggerInterface $logger,
+	) {
+	}
+
+	/** @throws UnsendableException */
+	public function resolve(Dispatch $dispatch, Requirement $required, Envelope $envelope): Envelope
+	{
+		$message = $envelope->getMessage();
+		if ($required->wait > 0.0 && $dispatch->isRunningUnder($required->name)) {
+			$work = $message instanceof Callback ? "the callback at $message->label" : get_debug_type($message);
+			Report::ofOwnLock($work)->log(fn (string $line) => $this->logger?->warning($line));
+		}
+		if ($message instanceof Callback) {
+			$owner = $dispatch->isRunningUnder($required->name) ? 'the code that called run()' : 'another owner';
+			throw new LockHeldElsewhereException($required->name, 'the callback has not run', $owner);
+		}
+		$holder = Holder::find(($this->client)(), LockName::fit($required->name));
+		$context = self::context($required, $envelope, $holder);
+		// A sync:// transport would handle it again at once, deeper and deeper.
+		$canRequeue = $envelope->last(ReceivedStamp::class) !== null
+			&& $envelope->last(ConsumedByWorkerStamp::class) !== null;
+		if ($required->dropIfHeld && !($canRequeue && MessageLabel::mayBe($envelope, $holder))) {
+			$this->logger?->info(
+				'Message {class}: lock "{lock}" is already held, so the message was dropped. Holder: {holder}.',
+				$context,
+			);
+			return MessageLabel::unmark($envelope);
+		}
+		if (!$canRequeue) {
+			$this->logger?->info(
+				'Message {class}: lock "{lock}" is held, and the message cannot be requeued. Holder: {holder}.',
+				$context,
+			);
+			throw new LockHeldElsewhereException(
+				$required->name,
+				'the message cannot be requeued because it is being handled synchronously',
+				$dispatch->isRunningUnder($required->name)
+					? 'the handler that dispatched this message'
+					: 'another owner',
+			);
+		}
+		$left = $this->leaveToHolder($required, $envelope, $holder);
+		if ($left !== null) {
+			return $left;
+		}
+		[$delay, $count] = $this->requeue->send($envelope, $required->name, $dispatch->isBehindMiddleware);
+		$this->logger?->info(
+			'Message {class}: lock "{lock}" is already held. The message was requeued with a delay of {delay_ms} ms '
+				. '(requeue {count}). Holder: {holder}.',
+			$context + ['delay_ms' => $delay, 'count' => $count],
+		);
+		return $envelope->with(new RequeuedStamp($required->name, $delay));
+	}
+
+	/**
+	 * Keeps a Doctrine row from waiting for the lock of its own earlier delivery. It would then run a second time.
+	 *
+	 * @return Envelope|null null: the message may wait
+	 */
+	public function beforeWait(Requirement $required, Envelope $envelope): ?Envelope
+	{
+		if ($required->wait <= 0.0 || !$this->redelivery->canLeave($envelope)) {
+			return null;
+		}
+		$holder = Holder::find(($this->client)(), LockName::fit($required->name));
+		return $this->leaveToHolder($required, $envelope, $holder);
+	}
+
+	/**
+	 * Requeues a message whose handler has not run because Redis or the configuration has failed, so that it uses no
+	 * retry. A message that cannot be requeued fails with the cause.
+	 *
+	 * @throws UnsendableException
+	 */
+	public function postpone(Envelope $envelope, string $lock, Throwable $cause): Envelope
+	{
+		if (!$this->requeue->isPossible($envelope)) {
+			throw $cause;
+		}
+		$this->logger?->error(
+			'Message {class} cannot be handled under its lock now, so it is requeued: {problem}',
+			Printable::context(
+				['class' => $envelope->getMessage()::class, 'problem' => $cause->getMessage(), 'exception' => $cause],
+			),
+		);
+		[$delay] = $this->requeue->send($envelope, null, isBehindMiddleware: false);
+		return $envelope->with(new RequeuedStamp($lock, $delay));
+	}
+
+	/** A synchronous message has not run. Its deduplication lock would make Symfony drop the sender's next attempt. */
+	public function allowDuplicates(Envelope $envelope): void
+	{
+		$stamp = $envelope->last(DeduplicateStamp::class);
+		if ($stamp !== null && $this->deduplication !== null && !$envelope->last(ConsumedByWorkerStamp::class)) {
+			($this->deduplication)()->createLockFromKey($stamp->getKey())->release();
+		}
+	}
+
+	private function leaveToHolder(Requirement $required, Envelope $envelope, ?Holder $holder): ?Envelope
+	{
+		if (!$this->redelivery->meetsItself($envelope, $holder)) {
+			return null;
+		}
+		$this->logger?->warning(
+			'Message {class} was delivered again while its earlier delivery holds lock "{lock}". If that worker '
+				. 'was killed, the message runs at its first delivery after the lock expires. Otherwise, it may '
+				. 'run repeatedly: make the redelivery timeout of the transport (redeliver_timeout) longer than '
+				. 'the handler takes. Holder: {holder}.',
+			self::context($required, $envelope, $holder),
+		);
+		return $this->redelivery->leaveToHolder($envelope, $required->name);
+	}
+
+	/** @return array<string, mixed> */
+	private static function context(Requirement $required, Envelope $envelope, ?Holder $holder): array
+	{
+		return Printable::context([
+			'class' => $envelope->getMessage()::class,
+			'lock' => $required->name,
+			'holder' => (string) ($holder ?? 'unknown'),
+		]);
+	}
+}

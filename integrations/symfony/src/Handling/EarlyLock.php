@@ -1,0 +1,37 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use RedisLock\Symfony\Requirements\Requirement;
+use Throwable;
+
+/**
+ * The attempt to lock a synchronous message before the middleware. A middleware may still queue the message or name
+ * another lock, so a held lock or a failure counts only if the message is handled under this one.
+ *
+ * @internal
+ */
+final class EarlyLock
+{
+	public ?Throwable $failure = null;
+
+	/** @param bool $isInherited an earlier message has left the lock, and its work is not committed yet */
+	public function __construct(
+		public readonly object $message,
+		public readonly Requirement $required,
+		public readonly bool $isInherited,
+	) {
+	}
+
+	/** Whether the lock is still the right one, now that this message has reached its handler. */
+	public function suits(object $message, ?Requirement $required): bool
+	{
+		if ($required === null) {
+			// A middleware may pass on a further message before its own.
+			return $message !== $this->message;
+		}
+		return $required->name === $this->required->name && $required == $this->required;
+	}
+}

@@ -1,0 +1,285 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use Closure;
+use Doctrine\DBAL\Driver\Exception as DriverException;
+use Doctrine\DBAL\Exception\TableNotFoundException;
+use Doctrine\ORM\UnitOfWork;
+use PDO;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Symfony\Config\IgnoredLockException;
+use RedisLock\Symfony\Config\Prefix;
+use RedisLock\Symfony\Messenger\SkipEntityReloadStamp;
+use RedisLock\Symfony\Once\OnceTransaction;
+use RedisLock\Symfony\Reload\OutdatedEntities;
+use RedisLock\Symfony\Reload\Reloader;
+use RedisLock\Symfony\Reload\SessionUser;
+use RedisLock\Symfony\Support\Connections;
+use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Symfony\Writes\DbalFence;
+use RedisLock\Symfony\Writes\OldSnapshotException;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
+use Symfony\Component\Messenger\Handler\BatchHandlerInterface;
+use Symfony\Component\Messenger\Handler\HandlerDescriptor;
+use Symfony\Component\Messenger\Handler\HandlersLocatorInterface;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\FlushBatchHandlersStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
+use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
+use Throwable;
+use WeakMap;
+use WeakReference;
+
+/**
+ * Handles a message with its database writes fenced.
+ *
+ * @internal
+ */
+final class FencedWrites
+{
+	private const SHOW_SCHEMAS = ['SHOW search_path', 'SHOW role', 'SHOW session_authorization'];
+
+	/**
+	 * The messages that wait in a batch, each with its handler. Weak, so that a batch which ends without acknowledging
+	 * them leaves no stale claim behind.
+	 *
+	 * @var WeakMap<AckStamp, array{Claim, BatchHandlerInterface}>
+	 */
+	private WeakMap $batched;
+
+	/** The Handling of the innermost message. */
+	private ?FencedHandling $running = null;
+
+	private readonly Reloader $reloader;
+
+	/** @param iterable<HandlersLocatorInterface> $locators of all buses */
+	public function __construct(
+		private readonly Databases $databases,
+		private readonly Connections $connections,
+		private readonly iterable $locators,
+		private readonly Prefix $prefix,
+		public readonly OnceTransaction $once,
+		?SessionUser $sessionUser = null,
+	) {
+		$this->batched = new WeakMap();
+		$this->reloader = new Reloader($databases, $connections, $sessionUser);
+	}
+
+	public function claim(string $name, int $fence): Claim
+	{
+		return new Claim($name, $fence, $this->prefix->get());
+	}
+
+	public function open(Claim $claim): Scope
+	{
+		return Scope::open([$claim], $this->databases->names);
+	}
+
+	/** Refuses a message whose sender's transaction would hide the previous holder's writes. Call it before any query. */
+	public function refuseOldSnapshot(Claim $claim, Envelope $envelope): void
+	{
+		foreach ($this->databases->names as $name) {
+			$connection = $this->databases->connection($name);
+			try {
+				$misses = $connection->isConnected() && DbalFence::of($connection, $name)->missesCommits($claim);
+			} catch (DriverException $problem) {
+				// The sender expects DBAL's own exception for a deadlock.
+				throw $connection->convertException($problem);
+			}
+			if ($misses) {
+				throw new OldSnapshotException(get_debug_type($envelope->getMessage()) . ' was not handled, because '
+					. "another holder has used its lock since the transaction on the connection \"$name\" began to "
+					. 'read. Repeat that transaction. To avoid this, use READ COMMITTED, or dispatch the message '
+					. 'outside the transaction.');
+			}
+		}
+	}
+
+	public function readBeforeMiddleware(Dispatch $dispatch, Envelope $envelope): void
+	{
+		$dispatch->compared = array_filter(array_map(array_filter(...), $this->databases->loadedEntities()));
+		try {
+			if ($this->readCurrentData($dispatch, $envelope)) {
+				$dispatch->comparedWith = $dispatch->compared === [] ? [] : $this->currentDatabases();
+			}
+		} catch (CannotFenceException | TableNotFoundException $missing) {
+			// A middleware may yet switch to a tenant that has the table. If none does, the handler's attempt fails.
+			if (array_sum($this->connections->transactionLevels()) > 0) {
+				throw $missing;
+			}
+		}
+	}
+
+	public function hasBatches(): bool
+	{
+		return count($this->batched) > 0;
+	}
+
+	/**
+	 * @param Claim|null $claim null: the message is not fenced, though it may set off a batch of messages that are
+	 * @param Closure(Envelope): Envelope $handle
+	 */
+	public function run(Dispatch $dispatch, Envelope $envelope, ?Claim $claim, Closure $handle): Envelope
+	{
+		$claims = array_filter([$claim, ...$this->batchOf($envelope)]);
+		if ($claims === []) {
+			return $handle($envelope);
+		}
+		$stamp = $envelope->last(AckStamp::class);
+		$isSettled = $envelope->last(FlushBatchHandlersStamp::class) !== null;
+		if ($stamp !== null) {
+			$acknowledge = function (Envelope $handled, ?Throwable $problem = null) use ($stamp, &$isSettled): void {
+				$isSettled = true;
+				unset($this->batched[$stamp]);
+				if ($this->running === null) {
+					$stamp->ack($handled, $problem);
+				} else {
+					$this->running->acknowledge($stamp, $handled, $problem);
+				}
+			};
+			$envelope = $envelope->withoutAll(AckStamp::class)->with(new AckStamp($acknowledge));
+		}
+		$work = function () use ($dispatch, $handle, $envelope, $claim, $stamp, &$isSettled): Envelope {
+			$this->readCurrentData($dispatch, $envelope);
+			$handled = $handle($envelope);
+			OutdatedEntities::noteEndOfWork();
+			$isSettled = $this->putAside($handled, $stamp, $claim) || $isSettled;
+			return $handled;
+		};
+		$outer = $this->running;
+		$scope = Scope::open($claims, $this->databases->names);
+		$running = $this->running = new FencedHandling($scope, $this->connections);
+		try {
+			// A message in a batch fails through its acknowledgement, and must not fail twice.
+			return $scope->run($work, static function () use (&$isSettled): bool {
+				return $isSettled;
+			});
+		} catch (HandlerFailedException $failure) {
+			// Another handler of the message has failed, and the batch handler still has it.
+			$this->putAside($failure->getEnvelope(), $stamp, $claim);
+			throw $scope->refusal() === null ? $failure : $this->withoutLateSuccesses($failure);
+		} finally {
+			$this->running = $outer;
+			$running->rollBackIfRefused();
+			if ($scope->refusal() !== null || $dispatch->held?->lock->timesStopped() > 0) {
+				$this->reloader->discardUnflushed();
+			}
+			if ($running->acknowledgements !== []) {
+				$dispatch->acknowledgements[] = $running->sendAcknowledgements(...);
+			}
+		}
+	}
+
+	/**
+	 * Makes a message see what the previous holder wrote, which a replica or a loaded entity may lack.
+	 *
+	 * @return bool whether it has compared the entities
+	 */
+	private function readCurrentData(Dispatch $dispatch, Envelope $envelope): bool
+	{
+		$hasCompared = $dispatch->isLockedFirst && $dispatch->claim !== null && $dispatch->comparedWith !== null;
+		if ($hasCompared && $dispatch->comparedWith !== [] && $dispatch->comparedWith !== $this->currentDatabases()) {
+			$this->refuseEntitiesOfOtherDatabase($dispatch, $envelope);
+			$hasCompared = false;
+		}
+		if ($hasCompared || $envelope->last(SkipEntityReloadStamp::class) !== null) {
+			array_map($this->databases->primary(...), $this->databases->names);
+			return false;
+		}
+		array_map($this->databases->primary(...), $this->databases->names);
+		$this->reloader->reload($envelope->getMessage());
+		return true;
+	}
+
+	/** Entities that have outlived a switch of tenant were reloaded from the wrong database. */
+	private function refuseEntitiesOfOtherDatabase(Dispatch $dispatch, Envelope $envelope): void
+	{
+		foreach ($this->databases->managers as $manager) {
+			foreach (array_merge(...array_values($dispatch->compared[spl_object_id($manager)] ?? [])) as $entity) {
+				$state = $manager->getUnitOfWork()->getEntityState($entity, UnitOfWork::STATE_DETACHED);
+				if ($state === UnitOfWork::STATE_MANAGED) {
+					throw new IgnoredLockException('A middleware has switched databases under the lock of '
+						. get_debug_type($envelope->getMessage()) . ', after the loaded entities were reloaded. List '
+						. 'redislock.messenger_middleware after that middleware.');
+				}
+			}
+		}
+	}
+
+	/** @return array<string, mixed> a value that changes with a switch of tenant */
+	private function currentDatabases(): array
+	{
+		$current = [];
+		foreach ($this->databases->names as $name) {
+			$connection = $this->databases->primary($name);
+			if ($connection->isConnected()) {
+				$pdo = Databases::pdo($connection, $name);
+				$current[$name] = [WeakReference::create($pdo), match ($pdo->getAttribute(PDO::ATTR_DRIVER_NAME)) {
+					// Use SHOW, because a SELECT would create the snapshot of the bus's transaction. The role is
+					// included because the path can contain "$user".
+					'pgsql' => array_map($connection->fetchOne(...), self::SHOW_SCHEMAS),
+					'mysql' => $connection->fetchOne('SELECT DATABASE()'),
+					default => null,
+				}];
+			}
+		}
+		return $current;
+	}
+
+	/** @return bool whether the message waits in a batch */
+	private function putAside(Envelope $handled, ?AckStamp $stamp, ?Claim $claim): bool
+	{
+		$batch = $handled->last(NoAutoAckStamp::class)?->getHandlerDescriptor()->getBatchHandler();
+		if ($batch !== null && $stamp !== null && $claim !== null) {
+			$this->batched[$stamp] = [$claim, $batch];
+		}
+		return $batch !== null;
+	}
+
+	/**
+	 * Marks the handlers after the first failed one as not handled, so that a retry runs them again. A handler that ran
+	 * after a rejection may have swallowed its own rejection.
+	 */
+	private function withoutLateSuccesses(HandlerFailedException $failure): HandlerFailedException
+	{
+		$envelope = $failure->getEnvelope();
+		$problems = $failure->getWrappedExceptions();
+		$names = array_map(static fn (HandlerDescriptor $one): string => $one->getName(), $this->handlersOf($envelope));
+		$earlier = array_slice($names, 0, (int) array_search(array_key_first($problems), $names, true));
+		$stamps = array_filter(
+			$envelope->all(HandledStamp::class),
+			static fn (HandledStamp $stamp): bool => in_array($stamp->getHandlerName(), $earlier, true),
+		);
+		return new HandlerFailedException($envelope->withoutAll(HandledStamp::class)->with(...$stamps), $problems);
+	}
+
+	/** @return list<Claim> of the messages that a handler of this one has put aside, and may process now */
+	private function batchOf(Envelope $envelope): array
+	{
+		$claims = [];
+		foreach ($this->batched as [$claim, $batch]) {
+			$handlers ??= array_map(static fn ($one) => $one->getBatchHandler(), $this->handlersOf($envelope));
+			if (in_array($batch, $handlers, true)) {
+				$claims[] = $claim;
+			}
+		}
+		return $claims;
+	}
+
+	/** @return list<HandlerDescriptor> in the order in which they run */
+	private function handlersOf(Envelope $envelope): array
+	{
+		$handlers = [];
+		foreach ($this->locators as $locator) {
+			foreach ($locator->getHandlers($envelope) as $descriptor) {
+				$handlers[] = $descriptor;
+			}
+		}
+		return $handlers;
+	}
+}

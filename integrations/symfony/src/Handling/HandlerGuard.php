@@ -1,0 +1,125 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use InvalidArgumentException;
+use RedisLock\LostException;
+use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Symfony\Support\Connections;
+use RedisLock\Worker\Cause;
+use RedisLock\Worker\Printable;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
+use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
+use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
+use Throwable;
+
+/**
+ * Runs a handler and deals with the loss of its lock. It allows an interruption only if it can retire the worker.
+ *
+ * @internal
+ */
+final class HandlerGuard
+{
+	/** @param float|null $grace seconds that a handler has to reach a checkpoint; null: never interrupt */
+	public function __construct(
+		private readonly Connections $connections = new Connections(),
+		private readonly ?WorkerRetirement $retirement = null,
+		private readonly ?float $grace = null,
+	) {
+		if ($grace !== null && (is_nan($grace) || $grace < 0.0)) {
+			throw new InvalidArgumentException(
+				"redislock.messenger.grace must be 0 seconds or more, or null. Got $grace.",
+			);
+		}
+	}
+
+	public function run(HeldLock $held, Envelope $envelope, StackInterface $stack): Envelope
+	{
+		$grace = $this->graceFor($envelope);
+		$levels = $this->connections->transactionLevels();
+		$handled = null;
+		$problem = null;
+		$handler = static function () use ($stack, $envelope, &$handled): void {
+			$handled = $stack->next()->handle($envelope, $stack);
+		};
+		try {
+			$held->mutex->assertHeld();
+			$held->mutex->guard($handler, $grace);
+		} catch (Throwable $problem) {
+			// Rethrown below, after the clean-up.
+		}
+
+		$stopped = $held->lock->timesStopped() > 0;
+		$lost = $stopped || !$held->mutex->isHeld() || self::isLoss($problem);
+		if ($stopped || ($handled === null && ($lost || self::isRefusal($problem)))) {
+			$this->connections->markStale();
+		}
+		if ($grace < INF && $held->mutex->wasInterrupted()) {
+			$this->retireWorker($held);
+			throw self::asLoss($held, $problem);
+		}
+		if ($lost && $this->connections->rollBackTo($levels)) {
+			throw self::asLoss($held, $problem);
+		}
+		return self::outcome($held, $stopped, $handled, $problem);
+	}
+
+	/** @return float INF: never interrupt */
+	private function graceFor(Envelope $envelope): float
+	{
+		$canRetire = $envelope->last(ConsumedByWorkerStamp::class) !== null && $this->retirement?->isPossible();
+		return $canRetire ? $this->grace ?? INF : INF;
+	}
+
+	/** An interruption can leave any state half changed. The worker still needs its connections to send the retry. */
+	private function retireWorker(HeldLock $held): void
+	{
+		$this->connections->reset();
+		$this->retirement?->retire($held->lock->name);
+	}
+
+	private static function outcome(HeldLock $held, bool $stopped, ?Envelope $handled, ?Throwable $problem): Envelope
+	{
+		// A message that waits in a batch fails when its handler acknowledges it.
+		if ($stopped && $handled?->last(NoAutoAckStamp::class) === null) {
+			throw self::asLoss($held, $problem);
+		}
+		// A loss that shows only after the handler has finished must not make it run again.
+		return $handled ?? throw $problem ?? self::asLoss($held, null);
+	}
+
+	/** If something swallowed the exception, the handler's outcome cannot be trusted and must not prevent a retry. */
+	private static function asLoss(HeldLock $held, ?Throwable $problem): Throwable
+	{
+		if ($problem !== null && self::isLoss($problem) && !self::wouldSkipWork($held, $problem)) {
+			return $problem;
+		}
+		$when = $held->reword('while the handler ran');
+		$message = "The lock \"{$held->lock->name}\" was lost $when. " . Cause::ofLoss($held->mutex);
+		return new LostException(Printable::text(rtrim($message)), 0, $problem);
+	}
+
+	/** A retry skips the message's handlers that returned, though one of them may have swallowed the exception. */
+	private static function wouldSkipWork(HeldLock $held, Throwable $problem): bool
+	{
+		return $problem instanceof HandlerFailedException
+			&& $problem->getEnvelope()->last(HandledStamp::class) !== null
+			&& $held->lock->timesStopped() > count(array_filter($problem->getWrappedExceptions(), self::isLoss(...)));
+	}
+
+	private static function isLoss(?Throwable $problem): bool
+	{
+		return $problem !== null && ($problem instanceof LostException || self::isLoss($problem->getPrevious()));
+	}
+
+	/** The database can know of a loss before this process does. */
+	private static function isRefusal(?Throwable $problem): bool
+	{
+		return $problem !== null
+			&& ($problem instanceof StaleFenceException || self::isRefusal($problem->getPrevious()));
+	}
+}

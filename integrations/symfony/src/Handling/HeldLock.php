@@ -1,0 +1,95 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use RedisLock\GuardedMutex;
+use RedisLock\LockProvider;
+use RedisLock\Symfony\Config\Timeouts;
+use RedisLock\Symfony\Messenger\MessageLock;
+
+/**
+ * A lock while its message is handled.
+ *
+ * @internal
+ */
+final class HeldLock
+{
+	/** Applies to the release. It is set once the handler has succeeded. */
+	public float $minHold = 0.0;
+
+	/** Of messages that have borrowed the lock and succeeded. */
+	public float $minHoldOfBorrowers = 0.0;
+
+	/** The message whose retry gets the lock if the handler fails. */
+	public ?object $keepFor = null;
+
+	/** @var array<string, mixed> */
+	public array $logContext = [];
+
+	public bool $hasFailed = false;
+
+	/** Releaser has released it, or kept it for the retry. */
+	public bool $isEnded = false;
+
+	private readonly int $since;
+	private bool $finished = false;
+
+	/** @param LockProvider|null $client says how long to wait for a Redis that stalls */
+	public function __construct(
+		public readonly MessageLock $lock,
+		public readonly GuardedMutex $mutex,
+		public readonly float $ttl,
+		private readonly ?LockProvider $client = null,
+		private readonly float $minHoldAfterSuccess = 0.0,
+	) {
+		$this->since = hrtime(true);
+	}
+
+	/** Records the handler's outcome. True the first time: a batch handler can acknowledge a message and throw too. */
+	public function finish(bool $hasFailed): bool
+	{
+		if ($this->finished) {
+			return false;
+		}
+		$this->hasFailed = $hasFailed;
+		$this->minHold = $hasFailed ? 0.0 : max($this->minHoldAfterSuccess, $this->minHoldOfBorrowers);
+		return $this->finished = true;
+	}
+
+	/** @throws \RedisLock\FailureException if Redis keeps failing */
+	public function release(bool $confirm = true): bool
+	{
+		$release = fn (): bool => $this->minHold > 0.0
+			? $this->mutex->release(minHold: $this->minHold)
+			: $this->mutex->release($confirm);
+		$isHeld = $this->mutex->isHeld(...);
+		return $this->client === null
+			? $release()
+			: Timeouts::retryAfterWork($this->client)->release($release, $isHeld(), $isHeld);
+	}
+
+	/** @throws \RedisLock\FailureException if Redis keeps failing */
+	public function renew(float $ttl): bool
+	{
+		$renew = fn (): bool => $this->mutex->renew($ttl);
+		return $this->client === null ? $renew() : Timeouts::retry($this->client)->call($renew);
+	}
+
+	/**
+	 * Adapts a text about a message and its handler if the holder is a callback of Fenced::run(). The callers keep
+	 * their texts whole, so that a search for a log line finds its source.
+	 */
+	public function reword(string $text): string
+	{
+		return isset($this->logContext['callback'])
+			? strtr($text, ['Message {class}' => 'Callback {callback}', 'the handler' => 'the callback'])
+			: $text;
+	}
+
+	/** Nanoseconds. */
+	public function age(): int
+	{
+		return hrtime(true) - $this->since;
+	}
+}

@@ -1,0 +1,100 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use Psr\Log\LoggerInterface;
+use RedisLock;
+use RedisLock\Symfony\Messenger\KeptLockStamp;
+use RedisLock\Worker\Printable;
+use Symfony\Component\EventDispatcher\EventSubscriberInterface;
+use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
+use Symfony\Component\Messenger\Event\WorkerMessageRetriedEvent;
+use Symfony\Component\Messenger\Stamp\DelayStamp;
+use Throwable;
+
+/**
+ * With keepForRetry, decides about the lock of a message whose handler has failed: it goes with the message into its
+ * retry, and its lease is renewed for the time until then; or, if there is no retry, it is given back.
+ *
+ * @internal
+ */
+final class KeptLockListener implements EventSubscriberInterface
+{
+	/** How many seconds after its delay a retry may come: doctrine:// rounds up, and a worker looks and sleeps by the second. */
+	private const LATE = 10.0;
+
+	public function __construct(private readonly KeptLocks $keptLocks, private readonly ?LoggerInterface $logger = null)
+	{
+	}
+
+	public static function getSubscribedEvents(): array
+	{
+		return [
+			// Messenger decides about the retry at 100, and sends it. The failure transport gets the message at -100.
+			WorkerMessageFailedEvent::class => [['beforeRetry', 150], ['afterRetry', 50]],
+			WorkerMessageRetriedEvent::class => 'onRetry',
+		];
+	}
+
+	public function beforeRetry(WorkerMessageFailedEvent $event): void
+	{
+		$envelope = $event->getEnvelope();
+		[$held, $name] = $this->keptLocks->of($envelope->getMessage()) ?? [null, ''];
+		$token = $held?->mutex->token();
+		if ($token !== null) {
+			$event->addStamps(new KeptLockStamp($name, $token, (int) $held->mutex->fence()));
+		}
+	}
+
+	public function onRetry(WorkerMessageRetriedEvent $event): void
+	{
+		$envelope = $event->getEnvelope();
+		$message = $envelope->getMessage();
+		[$held, $name] = $this->keptLocks->of($message) ?? [null, ''];
+		if ($held === null) {
+			return;
+		}
+		$this->keptLocks->forget($message);
+		$until = ($envelope->last(DelayStamp::class)?->getDelay() ?? 0) / 1000;
+		$context = ['class' => $message::class, 'lock' => Printable::text($name), 'delay_s' => $until];
+		try {
+			$kept = $held->renew(min(RedisLock::MAX_TTL, $until + max($held->ttl, self::LATE)));
+			// No longer this process's: its end must not give it back.
+			$held->mutex->isHeld() && $held->mutex->detach();
+		} catch (Throwable $failure) {
+			$held->mutex->isHeld() && $held->mutex->detach();
+			$this->logger?->warning(
+				'Message {class}: the lease of lock "{lock}" could not be renewed for the retry in {delay_s} s: {problem}',
+				$context + ['problem' => Printable::text($failure->getMessage()), 'exception' => $failure],
+			);
+			return;
+		}
+		$this->logger?->info($kept
+			? 'Message {class}: lock "{lock}" is kept for the retry in {delay_s} s.'
+			: 'Message {class}: lock "{lock}" was lost before the retry.', $context);
+	}
+
+	public function afterRetry(WorkerMessageFailedEvent $event): void
+	{
+		$message = $event->getEnvelope()->getMessage();
+		[$held, $name] = $this->keptLocks->of($message) ?? [null, ''];
+		if ($held === null) {
+			return;
+		}
+		$this->keptLocks->forget($message);
+		$context = ['class' => $message::class, 'lock' => Printable::text($name)];
+		try {
+			$held->release();
+			$this->logger?->info(
+				'Message {class}: lock "{lock}" was released, because the message will not be retried.',
+				$context,
+			);
+		} catch (Throwable $failure) {
+			$this->logger?->warning(
+				'Message {class}: lock "{lock}" could not be released: {problem}',
+				$context + ['problem' => Printable::text($failure->getMessage()), 'exception' => $failure],
+			);
+		}
+	}
+}

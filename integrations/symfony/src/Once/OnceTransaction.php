@@ -1,0 +1,195 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Once;
+
+use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Driver\PDO\Exception as DriverException;
+use Doctrine\DBAL\Exception as DbalException;
+use PDOException;
+use Psr\Log\LoggerInterface;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\NotInTransactionException;
+use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Writes\OnceCallback;
+use RedisLock\Pdo\Writes\OnExit;
+use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Symfony\Reload\DiscardedEntities;
+use RedisLock\Symfony\Reload\Unflushed;
+use RedisLock\Symfony\Support\Connections;
+use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Symfony\Writes\DbalFence;
+use RedisLock\Symfony\Writes\OnceCall;
+use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
+use Throwable;
+
+/** @internal The transaction of MessageLock::once() and of the service Once. */
+final class OnceTransaction
+{
+	public const NO_FENCE = 'once() needs fenceWrites: true on the message or a call of Fenced::run(), and its '
+		. 'connection must be listed in redislock.fence_connections, along with the default one. '
+		. 'For work that needs no lock, use RedisLock\Symfony\Once::run(). '
+		. 'If a test creates the MessageLock itself, pass doctrine: $managerRegistry.';
+
+	public function __construct(
+		private readonly Databases $databases,
+		private readonly ?Connections $connections = null,
+		private readonly ?OnceMiddleware $bus = null,
+		private readonly ?LoggerInterface $logger = null,
+	) {
+	}
+
+	/** @param Claim|null $own for a handler that is called without the bus */
+	public function runFenced(string $id, callable $callback, ?string $name, ?Claim $own): bool
+	{
+		$name ??= $this->databases->defaultName();
+		$claim = $own ?? array_reverse(Scope::claimsOn($name))[0] ?? throw new CannotFenceException(self::NO_FENCE);
+		return $this->run($id, $callback, $name, $claim->prefix, $claim);
+	}
+
+	/** @param Claim|null $given that of MessageLock::once(). The claims of a running handler apply without it too */
+	public function run(string $id, callable $callback, ?string $name, ?string $prefix, ?Claim $given = null): bool
+	{
+		$name ??= $this->databases->defaultName();
+		$claim = $given ?? array_reverse(Scope::claimsOn($name))[0] ?? null;
+		$row = new IdRow($id, $claim?->fence, $prefix);
+		$db = $this->databases->primary($name);
+		// Connect before reading the level, because without auto-commit, connecting begins a transaction.
+		Databases::pdo($db, $name);
+		$call = new OnceCall($id, $name, array_filter([$claim]), $this->databases, $this->logger);
+		$level = $db->getTransactionNestingLevel();
+		$discard = DiscardedEntities::watch($this->databases->managers);
+		try {
+			return OnExit::guard(
+				fn (): bool => $this->transaction($db, $call, $row, $callback),
+				function () use ($db, $call, $level): void {
+					$this->undo($db, $call, $level);
+					$this->connections?->reopen();
+					$call->end();
+				},
+			);
+		} catch (Throwable $problem) {
+			$discard(fn () => $this->undo($db, $call, $level));
+			if ($problem instanceof PDOException && $given === null && $call->managersInUse === null) {
+				// Convert to DBAL's exception, on which callers retry. MessageLock::once() keeps PDO's, because its
+				// callers may rely on that.
+				$problem = $db->getDriver()->getExceptionConverter()->convert(DriverException::new($problem), null);
+			}
+			$saysSo = $problem instanceof DbalException || $problem instanceof NotInTransactionException;
+			if (!$saysSo && $db->getTransactionNestingLevel() < $level) {
+				// A caller that catches its callback's exception would go on without its transaction.
+				throw new NotInTransactionException(
+					'The surrounding transaction ended while once() was running. '
+						. 'See the previous exception for the cause',
+					0,
+					$problem,
+				);
+			}
+			throw $problem;
+		} finally {
+			$call->end();
+		}
+	}
+
+	private function transaction(Connection $db, OnceCall $call, IdRow $row, callable $callback): bool
+	{
+		$this->settleEarlierChanges($db, $call);
+		$db->beginTransaction();
+		$fence = DbalFence::of($db, $call->connection);
+		$caches = new Caches($this->databases, $db);
+		$work = function () use ($db, $call, $caches, $callback): void {
+			$call->beforeCallback($db);
+			$caches->withoutStoringResults(
+				static fn (): mixed => OnceCallback::refuseGenerator(DiscardedEntities::guard($callback)),
+			);
+			$this->flush($db);
+			if ($call->refusal !== null) {
+				throw $call->refusal;
+			}
+		};
+		$hasRun = $fence->session()->onceFor($row, $work, $db->getTransactionNestingLevel(...));
+		$mark = $hasRun ? null : $row->readMark($fence->session()->raw);
+		$db->commit();
+		if ($call->hasWritten && $db->isTransactionActive()) {
+			$fence->afterRollback = $caches->evictEntities(...);
+		}
+		if (!$hasRun) {
+			$call->log->skipped($mark);
+		}
+		// This package flags no ID, but a fence table may have flags from Laravel or from version 1.
+		$flag = $mark?->exception($call->id);
+		if ($flag !== null) {
+			throw $this->bus?->isHandling()
+				? new UnrecoverableMessageHandlingException($flag->getMessage(), 0, $flag)
+				: $flag;
+		}
+		return $hasRun;
+	}
+
+	/** Flushes an outer callback's changes, and refuses all others, because no ID covers them. */
+	private function settleEarlierChanges(Connection $db, OnceCall $call): void
+	{
+		$managers = $this->databases->managersOf($db);
+		// Leave the flush to Doctrine if an outer callback has written. That callback may have overwritten a column
+		// with SQL, and then assigned the loaded value to store it again.
+		if (!$call->followsCallbacksWrite()) {
+			array_map(ConvertedValues::accept(...), $managers);
+		}
+		$call->earlyChanges = $call->isNested() ? [] : Unflushed::in($managers);
+		// The outer callback's changes must neither depend on this ID nor be lost in its rollback. Other changes are
+		// only refused once the flush writes, because a listener that decrypts a property makes it look changed. The
+		// flush of a closed manager throws, which must happen before the callback.
+		$isClosed = array_filter($managers, static fn ($manager): bool => !$manager->isOpen()) !== [];
+		if ($call->isNested() || $call->earlyChanges !== [] || $isClosed) {
+			$call->watch($db);
+			$this->flush($db);
+			$call->earlyChanges = [];
+		}
+	}
+
+	private function flush(Connection $db): void
+	{
+		foreach ($this->databases->managersOf($db) as $manager) {
+			$manager->flush();
+		}
+	}
+
+	private function undo(Connection $db, OnceCall $call, int $level): void
+	{
+		self::rollBack($db, $level);
+		if ($call->hasWritten) {
+			(new Caches($this->databases, $db))->evictEntities();
+		}
+		foreach ($this->databases->managersOf($db) as $manager) {
+			// Clear the manager. Otherwise a later flush could write the callback's changes, or silently skip changes
+			// to an entity that was loaded before.
+			if ($call->managersInUse !== null) {
+				$manager->clear();
+			}
+			if (isset($call->managersInUse[spl_object_id($manager)]) || !$manager->isOpen()) {
+				$manager->close();
+				$this->connections?->markStale();
+			}
+		}
+	}
+
+	private static function rollBack(Connection $db, int $level): void
+	{
+		try {
+			for ($open = $db->getTransactionNestingLevel(); $open > $level; $open--) {
+				$db->rollBack();
+			}
+		} catch (Throwable) {
+			// The server has ended the transaction, as after MySQL's deadlock. DBAL would go on counting it.
+			$db->close();
+			try {
+				// Only a rollback clears DBAL's rollback-only flag.
+				$db->beginTransaction();
+				$db->rollBack();
+			} catch (Throwable) {
+				$db->close();
+			}
+		}
+	}
+}

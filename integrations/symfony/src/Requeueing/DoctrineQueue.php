@@ -1,0 +1,122 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requeueing;
+
+use DateTimeImmutable;
+use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Exception\TableNotFoundException;
+use Doctrine\DBAL\Platforms\PostgreSQLPlatform;
+use Doctrine\Persistence\ConnectionRegistry;
+
+/**
+ * The rows of one doctrine:// transport. Messenger has no method that ends a delay.
+ *
+ * @internal
+ */
+final class DoctrineQueue
+{
+	/** How many rows are tried, because other workers may wake or receive the first ones meanwhile. */
+	private const CANDIDATES = 3;
+
+	private const IS_PARKED = 'delivered_at IS NULL AND available_at > :due AND headers LIKE :pattern';
+
+	private function __construct(
+		private readonly Connection $connection,
+		private readonly string $table,
+		private readonly string $name,
+	) {
+	}
+
+	/**
+	 * @param array<string, mixed> $options
+	 * @return self|null null: it is another kind of transport
+	 */
+	public static function of(ConnectionRegistry $registry, #[\SensitiveParameter] string $dsn, array $options): ?self
+	{
+		if (!str_starts_with($dsn, 'doctrine://')) {
+			return null;
+		}
+		parse_str((string) parse_url($dsn, PHP_URL_QUERY), $query);
+		$options = $query + $options + ['table_name' => 'messenger_messages', 'queue_name' => 'default'];
+		$connection = $registry->getConnection((string) parse_url($dsn, PHP_URL_HOST));
+		assert($connection instanceof Connection);
+		return new self($connection, (string) $options['table_name'], (string) $options['queue_name']);
+	}
+
+	/**
+	 * Wakes the parked message whose delay would end first. It passes no message that was due in an earlier second.
+	 *
+	 * @param int $due the Unix time from which workers receive it
+	 * @param int $latest no parked message is due after this time, so later rows are not read
+	 */
+	public function wakeOne(string $tag, int $due, int $latest): void
+	{
+		// That transaction is the application's. It would keep the row locked, and a failure here could abort it.
+		if ($this->connection->isTransactionActive()) {
+			return;
+		}
+		$parked = ['due' => $this->format($due), 'pattern' => "%\"$tag\"%"];
+		foreach ($this->candidates($parked, $latest) as $id) {
+			$woken = $this->connection->executeStatement(
+				"UPDATE $this->table SET available_at = :due, headers = REPLACE(headers, :tag, :woken)"
+					. ' WHERE id = :id AND ' . self::IS_PARKED,
+				$parked + ['id' => $id, 'tag' => self::quote($tag), 'woken' => self::quote(ParkingSerializer::WOKEN)],
+			);
+			if ($woken > 0) {
+				$this->notifyWorkers();
+				return;
+			}
+		}
+	}
+
+	/** Gives a pending message the tag of its lock, so that a release can wake it. */
+	public function allowWaking(mixed $id, string $tag): void
+	{
+		// That transaction is the application's, as in wakeOne().
+		if (!$this->connection->isTransactionActive()) {
+			$this->connection->executeStatement(
+				"UPDATE $this->table SET headers = REPLACE(headers, :pending, :tag) WHERE id = :id",
+				['id' => $id, 'pending' => self::quote(ParkingSerializer::PENDING), 'tag' => self::quote($tag)],
+			);
+		}
+	}
+
+	/**
+	 * @param array<string, string> $parked the parameters of IS_PARKED
+	 * @return array<mixed> ids
+	 */
+	private function candidates(array $parked, int $latest): array
+	{
+		try {
+			return $this->connection->createQueryBuilder()->select('id')->from($this->table)
+				->where('queue_name = :queue AND available_at <= :latest AND ' . self::IS_PARKED)
+				->setParameters($parked + ['queue' => $this->name, 'latest' => $this->format($latest)])
+				->orderBy('available_at')->setMaxResults(self::CANDIDATES)->fetchFirstColumn();
+		} catch (TableNotFoundException) {
+			// A transport creates its table on first use.
+			return [];
+		}
+	}
+
+	/** An idle worker on PostgreSQL listens instead of reading the table. */
+	private function notifyWorkers(): void
+	{
+		if ($this->connection->getDatabasePlatform() instanceof PostgreSQLPlatform) {
+			$this->connection->executeStatement('SELECT pg_notify(?, ?)', [$this->table, $this->name]);
+		}
+	}
+
+	/** Matches a header's whole value. The same text in a stamp does not match, because its quotes are escaped. */
+	private static function quote(string $value): string
+	{
+		return "\"$value\"";
+	}
+
+	/** As the transport writes a time: in UTC, and through the type that the application may have replaced. */
+	private function format(int $time): string
+	{
+		return $this->connection->convertToDatabaseValue(new DateTimeImmutable("@$time"), 'datetime_immutable');
+	}
+}

@@ -1,0 +1,53 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requeueing;
+
+use RedisLock\LockProvider;
+use ValueError;
+
+/**
+ * Says in Redis that messages may be parked for a lock, so that the release of any other lock reads no queue.
+ *
+ * The flag is itself a lock, because a client stores nothing else. All workers share its owner token.
+ *
+ * @internal
+ */
+final class ParkedFlag
+{
+	private const OWNER = 'parked';
+	private const LONGEST_QUORUM_TTL = 120.0;
+
+	private readonly string $name;
+
+	public function __construct(private readonly LockProvider $client, string $tag)
+	{
+		$this->name = "redislock:parked:$tag";
+	}
+
+	public function setFor(float $seconds): void
+	{
+		try {
+			$this->renewOrAcquire($seconds);
+		} catch (ValueError) {
+			$this->renewOrAcquire(self::LONGEST_QUORUM_TTL);
+		}
+	}
+
+	public function isSet(): bool
+	{
+		return $this->client->inspect($this->name)['held'];
+	}
+
+	private function renewOrAcquire(float $ttl): void
+	{
+		if ($this->client->renew($this->name, self::OWNER, $ttl)) {
+			return;
+		}
+		$flag = $this->client->lock($this->name, $ttl);
+		if ($flag->acquire(token: self::OWNER) !== null) {
+			$flag->detach();
+		}
+	}
+}

@@ -1,0 +1,91 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requeueing;
+
+use Psr\Container\ContainerInterface;
+use RedisLock\Symfony\Messenger\RequeuedStamp;
+use RedisLock\Worker\Holder;
+use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineReceivedStamp;
+use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Throwable;
+
+/**
+ * Deals with a message whose lock is held by its own earlier delivery. That worker may be dead, and IDs repeat between
+ * queues, so the message must never be discarded.
+ *
+ * @internal
+ */
+final class Redelivery
+{
+	/** @param ContainerInterface $senders the transports, by name */
+	public function __construct(
+		private readonly ContainerInterface $senders,
+		private readonly ?SendersLocatorInterface $routing,
+	) {
+	}
+
+	/** Also returns false if it cannot tell, because the holder may be another queue's message with the same ID. */
+	public function meetsItself(Envelope $envelope, ?Holder $holder): bool
+	{
+		if ($holder === null || !MessageLabel::matches($envelope, $holder->label)) {
+			return false;
+		}
+		$timeout = $this->doctrineTimeout($envelope);
+		if ($timeout !== null) {
+			// Each table counts from 1, but no row returns before its timeout. The margin is for the clocks.
+			return time() - $holder->since >= 0.9 * $timeout - 1;
+		}
+		try {
+			// Two Redis streams give a message the same ID if it reaches both in the same millisecond.
+			return count([...$this->routing?->getSenders($envelope) ?? []]) <= 1;
+		} catch (Throwable) {
+			// A worker needs no valid route.
+			return false;
+		}
+	}
+
+	/** Whether a worker has received the message from a transport on which leaveToHolder() works. */
+	public function canLeave(Envelope $envelope): bool
+	{
+		return $envelope->last(AckStamp::class) !== null && $envelope->last(ReceivedStamp::class) !== null
+			&& $this->doctrineTimeout($envelope) > 0;
+	}
+
+	/**
+	 * Leaves a Doctrine row in its table, until the holder acknowledges it or the next timeout delivers it again.
+	 * A requeued copy would outlive that acknowledgement, and then be copied in its turn.
+	 *
+	 * @return Envelope|null null: the transport does not allow this, so the message must be requeued
+	 */
+	public function leaveToHolder(Envelope $envelope, string $lock): ?Envelope
+	{
+		$timeout = $this->doctrineTimeout($envelope) ?? 0;
+		$worker = $envelope->last(AckStamp::class);
+		if ($timeout <= 0 || $worker === null) {
+			return null;
+		}
+		$envelope = $envelope->with(new RequeuedStamp($lock, 1000 * $timeout));
+		// A middleware may discard our result, so spend the worker's one acknowledgement now on an ID that no row has.
+		$worker->ack($envelope->with(new DoctrineReceivedStamp('0')));
+		return $envelope;
+	}
+
+	/**
+	 * No method of the transport reveals its redeliver_timeout, so this reads a private property.
+	 *
+	 * @return int|null in seconds. null: it is another kind of transport, or a decorator hides it
+	 */
+	private function doctrineTimeout(Envelope $envelope): ?int
+	{
+		$name = $envelope->all(ReceivedStamp::class)[0]->getTransportName();
+		$properties = $this->senders->has($name) ? get_mangled_object_vars($this->senders->get($name)) : [];
+		$connection = $properties["\0" . DoctrineTransport::class . "\0connection"] ?? null;
+		return $connection === null ? null : (int) $connection->getConfiguration()['redeliver_timeout'];
+	}
+}

@@ -1,0 +1,144 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requeueing;
+
+use Psr\Container\ContainerInterface;
+use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
+use Symfony\Component\Messenger\Exception\RecoverableMessageHandlingException;
+use Symfony\Component\Messenger\Exception\TransportException;
+use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\DelayStamp;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
+use Symfony\Component\Messenger\Stamp\SentToFailureTransportStamp;
+use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
+use Symfony\Component\Messenger\Stamp\TrustStamp;
+use Symfony\Component\Messenger\Transport\Receiver\QueueReceiverInterface;
+use Throwable;
+
+/**
+ * Returns a message to its queue as Messenger's retry does, but without counting an attempt.
+ *
+ * The envelope keeps the stamps of its transport and has a RedeliveryStamp. AMQP needs both to reach the one queue that
+ * the message came from: otherwise its exchange discards the message, or copies it to every queue.
+ *
+ * @internal
+ */
+final class Requeue
+{
+	/** @param ContainerInterface $senders the transports, by name */
+	public function __construct(
+		private readonly ContainerInterface $senders,
+		private readonly Backoff $backoff,
+		private readonly ?int $limit,
+		private readonly ?Waker $waker = null,
+	) {
+	}
+
+	/** A worker has received the message from a transport that also sends, unlike the Scheduler's. */
+	public function isPossible(Envelope $envelope): bool
+	{
+		return $envelope->last(ConsumedByWorkerStamp::class) !== null
+			&& $this->senders->has($this->destination($envelope)[0]);
+	}
+
+	/**
+	 * @param string|null $lock the busy lock. null: something has failed, which does not count towards the limit
+	 * @param bool $isBehindMiddleware a middleware of the application has yet to finish with the message
+	 * @return array{int, int} the delay in milliseconds, and how often the message has been requeued
+	 * @throws UnsendableException
+	 */
+	public function send(Envelope $envelope, ?string $lock, bool $isBehindMiddleware): array
+	{
+		$counter = $lock === null ? RequeueCount::Failure : RequeueCount::Contention;
+		$count = $counter->of($envelope);
+		if ($lock !== null && $envelope->last(WokenStamp::class) !== null) {
+			// It was woken in vain. That must neither lengthen its delay nor bring it closer to the limit.
+			$count = max(0, $count - 1);
+		}
+		$hasFailed = $envelope->last(SentToFailureTransportStamp::class) !== null;
+		if ($lock !== null && $this->limit !== null && $count >= $this->limit) {
+			if (!$hasFailed) {
+				$cause = new LockHeldElsewhereException($lock, 'the message will not be retried, because it was '
+					. "requeued $count times, which is all that the setting redislock.messenger.limit allows");
+				throw new UnrecoverableMessageHandlingException($cause->getMessage(), 0, $cause);
+			}
+			// Messenger discards a message that fails for good in the failure transport.
+			$count = 0;
+		}
+		[$transport, $again] = $this->destination($envelope);
+		if (!$this->senders->has($transport)) {
+			throw new LockHeldElsewhereException((string) $lock, 'the message cannot be requeued because the transport '
+				. "\"$transport\" has no sender");
+		}
+		foreach ([ReceivedStamp::class, ConsumedByWorkerStamp::class, AckStamp::class, DelayStamp::class] as $class) {
+			$again = $again->withoutAll($class);
+		}
+		// Messenger 8.2 trusts and signs a message that has neither this stamp nor a ReceivedStamp.
+		if (class_exists(TrustStamp::class) && !isset($again->all()[TrustStamp::class])) {
+			$again = $again->with(TrustStamp::untrusted());
+		}
+		// Keep only the last id, because each delivery adds one, and a broker limits the size of a message.
+		$id = array_slice($again->all(TransportMessageIdStamp::class), -1);
+		$again = $again->withoutAll(TransportMessageIdStamp::class)->with(...$id);
+		if ($again->last(RedeliveryStamp::class) === null) {
+			$again = $again->with(new RedeliveryStamp(0));
+		}
+		// Always set a delay. Without one, AMQP publishes to the exchange, with the queue's name as the routing key.
+		$delay = max(1, $this->backoff->delay($count));
+		$again = $counter->set($again, $count + 1)->with(new DelayStamp($delay));
+		if ($lock !== null) {
+			$again = $this->waker?->park($again, $lock, $transport, isPending: $isBehindMiddleware) ?? $again;
+		}
+		$sent = $this->sendCopy($envelope, $again, $transport);
+		if ($lock !== null && $isBehindMiddleware) {
+			$this->waker?->notePending($sent, $lock, $transport);
+		}
+		return [$delay, $count + 1];
+	}
+
+	private function sendCopy(Envelope $original, Envelope $copy, string $transport): Envelope
+	{
+		$sender = $this->senders->get($transport);
+		try {
+			return $sender->send(Sqs::adapt($copy, $sender));
+		} catch (TransportException $failure) {
+			// Messenger retries after this exception even if no retry is left. If its own copy is refused too, the
+			// worker exits without an acknowledgement. The stamp takes back the attempt that Messenger will count.
+			$retries = new RedeliveryStamp(RedeliveryStamp::getRetryCountFromEnvelope($original) - 1);
+			$recoverable = new RecoverableMessageHandlingException($failure->getMessage(), 0, $failure);
+			throw new HandlerFailedException($original->with($retries), [$recoverable]);
+		} catch (Throwable $failure) {
+			throw new UnsendableException($failure->getMessage(), 0, $failure);
+		}
+	}
+
+	/** @return array{string, Envelope} a transport's name, and the envelope for it */
+	private function destination(Envelope $envelope): array
+	{
+		$received = $envelope->all(ReceivedStamp::class);
+		$transport = (string) array_pop($received)?->getTransportName();
+		$origin = $envelope->last(SentToFailureTransportStamp::class)?->getOriginalReceiverName();
+		// Messenger marks a failed message as received from its origin, after the failure transport.
+		if ($origin !== $transport) {
+			return [$transport, $envelope];
+		}
+		// A failed message has forgotten its queue, so it cannot return to a transport that has several.
+		if ($received !== [] && !$this->hasOneQueue($origin)) {
+			return [end($received)->getTransportName(), $envelope];
+		}
+		// Remove that stamp, or the failure transport would not accept the message a second time.
+		return [$origin, $envelope->withoutAll(SentToFailureTransportStamp::class)];
+	}
+
+	private function hasOneQueue(string $transport): bool
+	{
+		return $this->senders->has($transport) && !$this->senders->get($transport) instanceof QueueReceiverInterface;
+	}
+}

@@ -1,0 +1,61 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requeueing;
+
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
+use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
+
+/**
+ * Keeps the Amazon SQS transport from discarding a requeued message. It has two ways to do that without an error.
+ *
+ * @internal
+ */
+final class Sqs
+{
+	private const BRIDGE = 'Symfony\Component\Messenger\Bridge\AmazonSqs\Transport\\';
+
+	/** How many decorators may wrap a transport. */
+	private const DEPTH = 4;
+
+	public static function adapt(Envelope $envelope, object $transport): Envelope
+	{
+		$stamps = $envelope->all();
+		// If the transport's mode cannot be found, remove the stamp anyway. Restarting the count of retries is better
+		// than losing the message.
+		if (self::skipsRetries($transport, self::DEPTH) ?? isset($stamps[self::BRIDGE . 'AmazonSqsReceivedStamp'])) {
+			$envelope = $envelope->withoutAll(RedeliveryStamp::class);
+		}
+		// Set a new deduplication id, because a FIFO queue discards a message whose id, or else whose content, it has
+		// seen.
+		foreach (array_slice($stamps[self::BRIDGE . 'AmazonSqsFifoStamp'] ?? [], -1) as $fifo) {
+			// @phpstan-ignore method.notFound (the bridge is not installed)
+			$envelope = $envelope->with(new $fifo($fifo->getMessageGroupId(), bin2hex(random_bytes(16))));
+		}
+		return $envelope;
+	}
+
+	/**
+	 * Whether the transport's send() skips envelopes with a RedeliveryStamp, as it does with an explicit
+	 * delete_on_rejection: true. No method reveals that mode, so this reads a private property.
+	 *
+	 * @return bool|null null: it is no SQS transport, and none was found inside it
+	 */
+	private static function skipsRetries(object $transport, int $depth): ?bool
+	{
+		$properties = get_mangled_object_vars($transport);
+		$class = self::BRIDGE . 'AmazonSqsTransport';
+		if (is_a($transport, $class)) {
+			return ($properties["\0$class\0handleRetries"] ?? true) === false;
+		}
+		$found = null;
+		foreach ($properties as $inner) {
+			if ($depth > 0 && $inner instanceof SenderInterface) {
+				$found = $found ?: self::skipsRetries($inner, $depth - 1) ?? $found;
+			}
+		}
+		return $found;
+	}
+}

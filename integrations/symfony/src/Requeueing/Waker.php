@@ -1,0 +1,197 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requeueing;
+
+use Closure;
+use Psr\Log\LoggerInterface;
+use RedisLock\LockProvider;
+use RedisLock\Symfony\Locks\LockName;
+use RedisLock\Worker\Printable;
+use Symfony\Component\DependencyInjection\Exception\EnvNotFoundException;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
+use Throwable;
+
+/**
+ * Wakes a parked message when its lock is free. A parked message is an ordinary delayed message of a doctrine://
+ * transport, and waking only ends its delay. So no failure here can lose, double or fail a message.
+ *
+ * The work waits for flush(), which runs after the worker has acknowledged its message, or at the end of a request or
+ * command. So it is outside the handler's transaction, fence and checkpoints, and a kill there repeats no message.
+ *
+ * A middleware that ran before the lock was refused may hold a lock of its own, which the message's next worker would
+ * find. Such a message is therefore pending until flush(), and no release wakes it before then.
+ *
+ * @internal
+ */
+final class Waker
+{
+	/** A command can release any number of locks before it ends. */
+	private const MAX_RELEASES = 1000;
+
+	/** A lock can look free and still be refused, as on a split quorum. Its messages must not circle without delay. */
+	private const MAX_FREE_REFUSALS = 10;
+
+	/** @var array<array-key, true> by lock */
+	private array $parked = [];
+
+	/** @var list<array{string, string, mixed}> the lock, the transport and the ID of each pending message */
+	private array $pending = [];
+
+	/** @var array<array-key, float> by lock: the Unix time from which it is free */
+	private array $released = [];
+
+	/** How often in a row a lock was free just after it was refused. */
+	private int $freeRefusals = 0;
+
+	/**
+	 * @param Closure(): LockProvider $client
+	 * @param array<string, Closure(): ?DoctrineQueue> $queues by transport
+	 * @param LoggerInterface|(Closure(): LoggerInterface)|null $logger
+	 */
+	public function __construct(
+		private readonly Closure $client,
+		private readonly array $queues,
+		private readonly float $maxDelay,
+		private readonly LoggerInterface|Closure|null $logger,
+	) {
+	}
+
+	/** @return Envelope what to send to the transport */
+	public function park(Envelope $envelope, string $lock, string $transport, bool $isPending): Envelope
+	{
+		$this->attempt($lock, function () use (&$envelope, $lock, $transport, $isPending): void {
+			if (isset($this->queues[$transport]) && $this->queues[$transport]() !== null) {
+				$this->parked[$lock] = true;
+				$envelope = $envelope->with(new ParkedStamp($lock, $isPending));
+			}
+		});
+		return $envelope;
+	}
+
+	/** @param Envelope $sent as the transport has returned it */
+	public function notePending(Envelope $sent, string $lock, string $transport): void
+	{
+		$id = $sent->last(TransportMessageIdStamp::class)?->getId();
+		if ($id !== null && isset($this->parked[$lock], $this->queues[$transport])) {
+			$this->pending[] = [$lock, $transport, $id];
+		}
+	}
+
+	/** @param float $remainingHold seconds for which a minimum hold still keeps the lock */
+	public function noteRelease(string $lock, float $remainingHold): void
+	{
+		$this->freeRefusals = 0;
+		$this->released[$lock] = microtime(true) + $remainingHold;
+		if (count($this->released) > self::MAX_RELEASES) {
+			unset($this->released[array_key_first($this->released)]);
+		}
+	}
+
+	public function flush(): void
+	{
+		if ($this->parked === [] && $this->released === []) {
+			return;
+		}
+		$pending = $this->pending;
+		$parked = $this->parked;
+		$released = $this->released;
+		$this->pending = [];
+		$this->parked = [];
+		$this->released = [];
+		foreach ($pending as [$lock, $transport, $id]) {
+			$tag = ParkingSerializer::tag($lock);
+			$this->attempt($lock, fn () => $this->queues[$transport]()?->allowWaking($id, $tag));
+		}
+		foreach (array_keys($parked) as $lock) {
+			$this->attempt("$lock", fn () => $this->afterParking("$lock"));
+		}
+		foreach ($released as $lock => $freeAt) {
+			// If Redis has failed, each further lock could cost a timeout.
+			if (!$this->attempt("$lock", fn () => $this->afterRelease("$lock", $freeAt))) {
+				return;
+			}
+		}
+	}
+
+	private function afterParking(string $lock): void
+	{
+		$this->flag($lock)->setFor($this->longestDelay());
+		if ($this->isHeld($lock)) {
+			$this->freeRefusals = 0;
+		} elseif (++$this->freeRefusals <= self::MAX_FREE_REFUSALS) {
+			// The holder may have looked for parked messages before this one was there.
+			$this->wake($lock, time());
+		}
+	}
+
+	private function afterRelease(string $lock, float $freeAt): void
+	{
+		// An application without a doctrine:// transport needs no call to Redis.
+		if ($this->queues() === [] || !$this->flag($lock)->isSet()) {
+			return;
+		}
+		if ($freeAt > microtime(true)) {
+			$this->wake($lock, (int) ceil($freeAt));
+		} elseif (!$this->isHeld($lock)) {
+			$this->wake($lock, time());
+		}
+	}
+
+	/** @return array<DoctrineQueue> */
+	private function queues(): array
+	{
+		return array_filter(array_map(static function (Closure $queue): ?DoctrineQueue {
+			try {
+				return $queue();
+			} catch (EnvNotFoundException) {
+				// This process may lack the variable of a transport that it never uses.
+				return null;
+			}
+		}, $this->queues));
+	}
+
+	/** One message of each queue, because some queues may have no idle worker. */
+	private function wake(string $lock, int $due): void
+	{
+		$latest = time() + $this->longestDelay();
+		foreach ($this->queues() as $queue) {
+			$this->attempt($lock, static fn () => $queue->wakeOne(ParkingSerializer::tag($lock), $due, $latest));
+		}
+	}
+
+	/** In seconds. The transport rounds up, and clocks differ a little. */
+	private function longestDelay(): int
+	{
+		return (int) ceil($this->maxDelay) + 2;
+	}
+
+	private function flag(string $lock): ParkedFlag
+	{
+		return new ParkedFlag(($this->client)(), ParkingSerializer::tag($lock));
+	}
+
+	private function isHeld(string $lock): bool
+	{
+		return ($this->client)()->inspect(LockName::fit($lock))['held'];
+	}
+
+	/** @return bool false: the step has failed, which is only logged */
+	private function attempt(string $lock, Closure $step): bool
+	{
+		try {
+			$step();
+			return true;
+		} catch (Throwable $failure) {
+			$logger = $this->logger instanceof Closure ? ($this->logger)() : $this->logger;
+			$logger?->warning(
+				'Lock "{lock}": could not make a requeued message available early, '
+					. 'so it may wait for its whole delay: {problem}',
+				Printable::context(['lock' => $lock, 'problem' => $failure->getMessage(), 'exception' => $failure]),
+			);
+			return false;
+		}
+	}
+}

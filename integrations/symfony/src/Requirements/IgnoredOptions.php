@@ -1,0 +1,233 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requirements;
+
+use LogicException;
+use Psr\Log\LoggerInterface;
+use RedisLock\Symfony\Config\IgnoredLockException;
+use RedisLock\Symfony\Messenger\Locked;
+use RedisLock\Symfony\Messenger\LockedMessage;
+use RedisLock\Symfony\Messenger\LockStamp;
+use RedisLock\Worker\Printable;
+use RedisLock\Worker\Report;
+use ReflectionAttribute;
+use Symfony\Component\Messenger\Envelope;
+use Throwable;
+
+/**
+ * Refuses a message that would lose a protection, because a stamp or its nearest attribute replaces all other
+ * attributes. Inheriting their options instead could drop a queued message, or turn its fencing off.
+ *
+ * @internal
+ */
+final class IgnoredOptions
+{
+	/** The constructor arguments of Locked, in their order. */
+	private const ARGUMENTS = [
+		'name', 'ttl', 'wait', 'keepForRetry', 'renewFor', 'minHold', 'dropIfHeld', 'fenceWrites',
+	];
+
+	/** A stamp does not record whether false or 0 was passed for one of these, or is the default. */
+	private const OFF_BY_DEFAULT = ['keepForRetry', 'minHold', 'dropIfHeld'];
+
+	/** @var array<class-string, array<string, array<string, mixed>>> the result of statedBy(), by class */
+	private array $stated = [];
+
+	/** @var array<class-string, array<int, true>> those that have passed without a stamp, by $mustRun */
+	private array $passed = [];
+
+	/** The first three arguments are the settings that apply where an option is missing. */
+	public function __construct(
+		private readonly float $ttl,
+		private readonly float $renewFor,
+		private readonly bool $fenceWrites,
+		private readonly ?LoggerInterface $logger,
+	) {
+	}
+
+	/**
+	 * @param iterable<Report> $reports
+	 * @param class-string<LogicException> $exception
+	 */
+	public static function refuse(iterable $reports, string $exception = IgnoredLockException::class): void
+	{
+		foreach ($reports as $report) {
+			['what' => $what, 'remedy' => $remedy] = $report->finding();
+			throw new $exception(Printable::text("redislock: $what. $remedy"));
+		}
+	}
+
+	/**
+	 * @param class-string $class
+	 * @param list<LockStamp> $stamps those of the message, of which the last one counts
+	 * @param bool $mustRun a refusal would lose a queued message, so a dropped option is only logged
+	 */
+	public function check(string $class, array $stamps, bool $mustRun): void
+	{
+		$stamp = array_pop($stamps);
+		if ($stamp === null && isset($this->passed[$class][(int) $mustRun])) {
+			return;
+		}
+		if ($stamp === null) {
+			self::refuse(self::ofAttributes($class));
+		}
+		$reports = $stamp === null ? $this->ofClass($class) : $this->ofStamp($class, $stamps, $stamp);
+		if ($mustRun) {
+			$this->log($reports);
+		} else {
+			self::refuse($reports);
+		}
+		if ($stamp === null) {
+			$this->passed[$class][(int) $mustRun] = true;
+		}
+	}
+
+	/**
+	 * @param class-string $class
+	 * @return iterable<Report>
+	 */
+	public function ofClass(string $class): iterable
+	{
+		$stated = self::statedBy($class);
+		$nearest = array_key_first($stated);
+		foreach ($nearest === null ? [] : $this->dropped($stated, $stated[$nearest]) as $option) {
+			yield new Report(
+				'option-ignored',
+				"#[Locked] on $nearest replaces another attribute of $class, so its option $option is ignored",
+				"Set $option in the attribute on $nearest, even if you want to turn it off.",
+			);
+		}
+	}
+
+	/**
+	 * @param class-string $class
+	 * @return iterable<Report> those that depend on no setting, and so are known when the container compiles
+	 */
+	public static function ofAttributes(string $class): iterable
+	{
+		foreach (Attributes::withoutImport($class) as $type) {
+			$what = "#[Locked] on $type is ignored, because its file has no use statement for the attribute";
+			yield new Report('option-ignored', $what, 'Add "use ' . Locked::class . ';".');
+		}
+		$stated = self::statedBy($class);
+		/** @var class-string|null $nearest */
+		$nearest = array_key_first($stated);
+		if ($nearest === null) {
+			return;
+		}
+		$name = $stated[$nearest]['name'] ?? null;
+		if ($name !== null && is_a($nearest, LockedMessage::class, true)) {
+			$what = "the name in #[Locked] on $nearest is ignored, because lockName() names the lock";
+			yield new Report('option-ignored', $what, 'Remove the name from the attribute.');
+		}
+		// A class may override what it inherits. But neither of two unrelated interfaces means to replace the other.
+		foreach (array_diff_key($stated, self::statedBy($nearest)) as $other => $options) {
+			if (($options['name'] ?? $name) !== $name && !is_a($class, LockedMessage::class, true)) {
+				yield new Report(
+					'option-ignored',
+					"$class does not take the lock that $other names, because only #[Locked] on $nearest counts",
+					"A message has one lock. Choose it with a #[Locked] attribute on $class.",
+				);
+			}
+		}
+	}
+
+	/**
+	 * @param class-string $class
+	 * @param list<LockStamp> $earlier
+	 * @return iterable<Report>
+	 */
+	private function ofStamp(string $class, array $earlier, LockStamp $last): iterable
+	{
+		foreach ($this->dropped($this->stated[$class] ??= self::statedBy($class), self::givenIn($last)) as $option) {
+			$what = "a LockStamp replaces #[Locked] on $class, so the attribute's option $option is ignored";
+			$remedy = in_array($option, self::OFF_BY_DEFAULT, true)
+				? "Repeat $option in the stamp. If these messages should not have it, give them a class of their own."
+				: "Set $option in the stamp, even if you want to turn it off.";
+			yield new Report('option-ignored', $what, $remedy);
+		}
+		foreach ($earlier as $stamp) {
+			// A middleware may extend the name, for example with the tenant.
+			if (!str_contains($last->name, $stamp->name)) {
+				yield new Report(
+					'option-ignored',
+					"$class has LockStamps for different locks, but only the last one is taken",
+					'A message has one lock. To replace a stamp, remove the earlier one with Envelope::withoutAll().',
+				);
+			}
+			foreach ($this->dropped([self::givenIn($stamp)], self::givenIn($last)) as $option) {
+				yield new Report(
+					'option-ignored',
+					"a LockStamp replaces an earlier one on $class, so that stamp's option $option is ignored",
+					"Repeat $option in the last stamp, or remove the earlier one with Envelope::withoutAll().",
+				);
+			}
+		}
+	}
+
+	/**
+	 * Returns the options that were passed to the stamp. In doubt, an option counts as missing, because a needless
+	 * refusal does less harm than work that silently runs twice.
+	 *
+	 * @return array<string, mixed>
+	 */
+	private static function givenIn(LockStamp $stamp): array
+	{
+		$isGiven = static fn (mixed $value, string $option): bool =>
+			in_array($option, self::OFF_BY_DEFAULT, true) ? (bool) $value : $value !== null;
+		return array_filter(get_object_vars($stamp), $isGiven, ARRAY_FILTER_USE_BOTH);
+	}
+
+	/**
+	 * @param array<array<string, mixed>> $stated
+	 * @param array<string, mixed> $given the options that count
+	 * @return list<string> the missing options for which the default gives less protection than an attribute asks for
+	 */
+	private function dropped(array $stated, array $given): array
+	{
+		$asked = array_diff_key(array_merge(...array_reverse(array_values($stated))), $given);
+		// `wait` protects nothing, because a message that does not get its lock is requeued or fails.
+		$defaults = [
+			'ttl' => $this->ttl,
+			'keepForRetry' => false,
+			'renewFor' => $this->renewFor > 0.0 ? max($given['ttl'] ?? $this->ttl, $this->renewFor) : 0.0,
+			'minHold' => 0.0,
+			'dropIfHeld' => false,
+			'fenceWrites' => $this->fenceWrites,
+		];
+		$isWeaker = static fn (float|bool $default, string $option): bool => ($asked[$option] ?? $default) > $default;
+		return array_keys(array_filter($defaults, $isWeaker, ARRAY_FILTER_USE_BOTH));
+	}
+
+	/**
+	 * @param class-string $class
+	 * @return array<string, array<string, mixed>> the arguments that each attribute spells out, the nearest one first
+	 */
+	private static function statedBy(string $class): array
+	{
+		return array_map(static function (ReflectionAttribute $attribute): array {
+			$options = [];
+			try {
+				foreach ($attribute->getArguments() as $key => $value) {
+					$options[self::ARGUMENTS[$key] ?? (string) $key] = $value;
+				}
+			} catch (Throwable) {
+				// An attribute that is replaced need not be valid.
+			}
+			return array_filter($options, is_scalar(...));
+		}, Attributes::of($class));
+	}
+
+	/** @param iterable<Report> $reports */
+	private function log(iterable $reports): void
+	{
+		if ($this->logger === null) {
+			return;
+		}
+		foreach ($reports as $report) {
+			$report->log($this->logger->warning(...));
+		}
+	}
+}

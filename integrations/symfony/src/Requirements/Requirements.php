@@ -1,0 +1,147 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requirements;
+
+use BackedEnum;
+use Closure;
+use LogicException;
+use Psr\Log\LoggerInterface;
+use RedisLock\Symfony\Config\IgnoredLockException;
+use RedisLock\Symfony\Messenger\Locked;
+use RedisLock\Symfony\Messenger\LockedMessage;
+use RedisLock\Symfony\Messenger\LockStamp;
+use RedisLock\Worker\Printable;
+use Stringable;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Symfony\Component\Messenger\Stamp\SentStamp;
+
+/**
+ * Finds out which lock a message needs: by its LockStamp, its interface LockedMessage or its attribute Locked.
+ *
+ * @internal
+ */
+final class Requirements
+{
+	private ?IgnoredOptions $ignoredOptions = null;
+
+	/** @var array<class-string, bool> whether a class has no attribute to read or to report */
+	private array $isPlain = [];
+
+	/** @var array<class-string, Locked|null> */
+	private array $attributes = [];
+
+	/** @param LoggerInterface|(Closure(): LoggerInterface)|null $logger */
+	public function __construct(
+		private readonly float $ttl,
+		private readonly float $wait,
+		private readonly float $renewFor = 0.0,
+		private readonly bool $fenceWrites = false,
+		private readonly LoggerInterface|Closure|null $logger = null,
+	) {
+	}
+
+	public function ignoredOptions(): IgnoredOptions
+	{
+		$logger = $this->logger instanceof Closure ? ($this->logger)() : $this->logger;
+		return $this->ignoredOptions
+			??= new IgnoredOptions($this->ttl, $this->renewFor, $this->fenceWrites, $logger);
+	}
+
+	/**
+	 * @param bool $mayRefuse false: a dropped option is only logged
+	 * @throws LogicException if it cannot be said: a mistake in the program
+	 */
+	public function of(Envelope $envelope, bool $mayRefuse = true): ?Requirement
+	{
+		$message = $envelope->getMessage();
+		$stamp = $envelope->last(LockStamp::class);
+		$isPlain = $this->isPlain[$message::class] ??= Attributes::typesOf($message::class) === [];
+		if ($isPlain && $stamp === null && !$message instanceof LockedMessage) {
+			return null;
+		}
+		// A message from sync:// has both stamps, and is still inside its sender's call.
+		$isQueued = $envelope->last(ReceivedStamp::class) !== null
+			&& ($envelope->last(SentStamp::class) === null || $envelope->last(ConsumedByWorkerStamp::class) !== null);
+		$this->ignoredOptions()->check($message::class, $envelope->all(LockStamp::class), $isQueued || !$mayRefuse);
+		if ($stamp !== null) {
+			return $this->requirement($stamp->name, $stamp);
+		}
+		$attribute = $this->attribute($message::class);
+		if ($message instanceof LockedMessage) {
+			return $this->requirement($message->lockName(), $attribute);
+		}
+		if ($attribute === null) {
+			return null;
+		}
+		return $this->requirement(self::name($attribute->name ?? throw new LogicException(sprintf(
+			'%s has a #[Locked] attribute without a name: name the lock in the attribute, or implement %s.',
+			$message::class,
+			LockedMessage::class,
+		)), $message), $attribute);
+	}
+
+	/** Refuses a stamp that asks for something else than the lock that the message is already running under. */
+	public function checkLateStamp(Envelope $envelope, Requirement $held): void
+	{
+		$stamp = $envelope->last(LockStamp::class);
+		if ($stamp !== null && ($stamp->name !== $held->name || $this->requirement($stamp->name, $stamp) != $held)) {
+			throw new IgnoredLockException('A middleware has added a LockStamp to '
+				. get_debug_type($envelope->getMessage()) . ', which is already locked by then. List '
+				. 'redislock.messenger_middleware after that middleware.');
+		}
+	}
+
+	private function requirement(string $name, Locked|LockStamp|null $options): Requirement
+	{
+		// PHP would take true for a second.
+		$wait = $options->wait ?? $this->wait;
+		if (is_bool($wait)) {
+			throw new LogicException(sprintf(
+				'The wait option of the lock "%s" must be a number of seconds, not a bool.',
+				Printable::text($name),
+			));
+		}
+		$ttl = $options->ttl ?? $this->ttl;
+		$renewFor = $options->renewFor ?? ($this->renewFor > 0.0 ? max($ttl, $this->renewFor) : 0.0);
+		return new Requirement($name, $ttl, $wait, $options->keepForRetry ?? false, $renewFor, $options->minHold ?? 0.0, $options->dropIfHeld ?? false, $options->fenceWrites ?? $this->fenceWrites);
+	}
+
+	/** @param class-string $class */
+	private function attribute(string $class): ?Locked
+	{
+		if (!array_key_exists($class, $this->attributes)) {
+			$found = Attributes::of($class);
+			$this->attributes[$class] = $found === [] ? null : reset($found)->newInstance();
+		}
+		return $this->attributes[$class];
+	}
+
+	private static function name(string $pattern, object $message): string
+	{
+		return (string) preg_replace_callback('~\{([^{}]*)\}~', static fn (array $match) => self::value($match[1], $message), $pattern);
+	}
+
+	private static function value(string $name, object $message): string
+	{
+		$value = match (true) {
+			$name === '' => null,
+			isset($message->{$name}) => $message->{$name},
+			is_callable([$message, $name]) => $message->{$name}(),
+			default => null,
+		};
+		$value = $value instanceof BackedEnum ? $value->value : $value;
+		if (is_int($value) || $value instanceof Stringable || (is_string($value) && $value !== '')) {
+			return (string) $value;
+		}
+		throw new LogicException(sprintf(
+			'The lock name of %s contains {%s}, which must be a public property or method that provides an integer, '
+				. 'a non-empty string or an enum. It is %s.',
+			$message::class,
+			$name,
+			$value === null ? 'null or missing' : get_debug_type($value),
+		));
+	}
+}
