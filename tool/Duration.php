@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Tool;
 
 use InvalidArgumentException;
+use RedisLock\Tool\Support\Text;
 
 /**
  * Reads a duration as people type it, for the tool and the framework packages. It needs no extension.

@@ -4,6 +4,8 @@ declare(strict_types=1);
 namespace RedisLock\Tool;
 
 use RedisLock\Client;
+use RedisLock\Tool\Support\ExitCode;
+use RedisLock\Tool\Support\Stop;
 
 /** Lets the tool work with extension 1.0.0, which lacks RedisLock\Internal. Composer can update the tool first. */
 final class OldExtension

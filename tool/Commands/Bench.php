@@ -3,12 +3,11 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Commands;
 
-use RedisLock\Tool\Arguments;
-use RedisLock\Tool\Command;
-use RedisLock\Tool\Context;
-use RedisLock\Tool\ExitCode;
-use RedisLock\Tool\Option;
-use RedisLock\Tool\Stop;
+use RedisLock\Tool\Redis\Context;
+use RedisLock\Tool\Support\Arguments;
+use RedisLock\Tool\Support\ExitCode;
+use RedisLock\Tool\Support\Option;
+use RedisLock\Tool\Support\Stop;
 
 final class Bench extends Command
 {

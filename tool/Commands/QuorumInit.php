@@ -3,13 +3,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Commands;
 
-use RedisLock\Tool\Arguments;
-use RedisLock\Tool\Command;
-use RedisLock\Tool\Context;
-use RedisLock\Tool\ExitCode;
-use RedisLock\Tool\Option;
-use RedisLock\Tool\QuorumNode;
-use RedisLock\Tool\UsageError;
+use RedisLock\Tool\Redis\Context;
+use RedisLock\Tool\Redis\QuorumNode;
+use RedisLock\Tool\Support\Arguments;
+use RedisLock\Tool\Support\ExitCode;
+use RedisLock\Tool\Support\Option;
+use RedisLock\Tool\Support\UsageError;
 
 final class QuorumInit extends Command
 {

@@ -3,21 +3,20 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Commands;
 
-use RedisLock\Tool\Arguments;
-use RedisLock\Tool\Command;
-use RedisLock\Tool\Context;
-use RedisLock\Tool\ExitCode;
-use RedisLock\Tool\Interrupted;
-use RedisLock\Tool\Option;
-use RedisLock\Tool\Output;
-use RedisLock\Tool\Signals;
-use RedisLock\Tool\Stop;
+use RedisLock\Tool\Redis\Context;
+use RedisLock\Tool\Support\Arguments;
+use RedisLock\Tool\Support\ExitCode;
+use RedisLock\Tool\Support\Interrupted;
+use RedisLock\Tool\Support\Option;
+use RedisLock\Tool\Support\Output;
+use RedisLock\Tool\Support\Signals;
+use RedisLock\Tool\Support\Stop;
+use RedisLock\Tool\Support\UsageError;
 use RedisLock\Tool\Top\Row;
 use RedisLock\Tool\Top\Sampler;
 use RedisLock\Tool\Top\Screen;
 use RedisLock\Tool\Top\Server;
 use RedisLock\Tool\Top\View;
-use RedisLock\Tool\UsageError;
 
 final class Top extends Command
 {

@@ -3,10 +3,10 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Doctor;
 
-use RedisLock\Tool\Masters;
-use RedisLock\Tool\NoAnswer;
-use RedisLock\Tool\Node;
-use RedisLock\Tool\RespError;
+use RedisLock\Tool\Redis\Masters;
+use RedisLock\Tool\Redis\NoAnswer;
+use RedisLock\Tool\Redis\Node;
+use RedisLock\Tool\Redis\RespError;
 
 /**
  * Whether --admin-servers are the servers of --servers. Addresses may differ, so the login of the locks writes a key, and

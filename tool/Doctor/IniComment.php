@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Doctor;
 
-use RedisLock\Tool\Text;
+use RedisLock\Tool\Support\Text;
 
 /**
  * Finds a "#" comment after a value in php.ini. Only ";" starts a comment there, so PHP adds the text to the value.

@@ -3,9 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Doctor;
 
-use RedisLock\Tool\Node;
-use RedisLock\Tool\NoAnswer;
-use RedisLock\Tool\RespError;
+use RedisLock\Tool\Redis\NoAnswer;
+use RedisLock\Tool\Redis\Node;
+use RedisLock\Tool\Redis\RespError;
 
 /** Looks at each server for itself, also at replicas, because they become masters. With the log-in of who looks. What that log-in may not see is said, not guessed. */
 abstract class NodeCheck implements Check

@@ -3,8 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Doctor;
 
-use RedisLock\Tool\NoAnswer;
-use RedisLock\Tool\RespError;
+use RedisLock\Tool\Redis\NoAnswer;
+use RedisLock\Tool\Redis\RespError;
 
 /**
  * Whether something stands between us and the server that does not let everything through. A Redis answers INFO, or

@@ -3,8 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Doctor;
 
-use RedisLock\Tool\Context;
-use RedisLock\Tool\QuorumNode;
+use RedisLock\Tool\Redis\Context;
+use RedisLock\Tool\Redis\QuorumNode;
 
 /** Whether the nodes of a quorum are what they are taken for: different servers, in service. */
 final class QuorumCheck implements Check

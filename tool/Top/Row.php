@@ -3,8 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Top;
 
-use RedisLock\Tool\LockState;
-use RedisLock\Tool\Text;
+use RedisLock\Tool\Redis\LockState;
+use RedisLock\Tool\Support\Text;
 
 /** One lock as `top` follows it: the looks of the last seconds. */
 final class Row

@@ -3,8 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Top;
 
-use RedisLock\Tool\Output;
-use RedisLock\Tool\Terminal;
+use RedisLock\Tool\Support\Output;
+use RedisLock\Tool\Support\Terminal;
 
 /** The terminal while `top` has it: another screen, keys without Enter. close() puts everything back. */
 final class Screen

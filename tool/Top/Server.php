@@ -3,9 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Top;
 
-use RedisLock\Tool\Node;
-use RedisLock\Tool\NoAnswer;
-use RedisLock\Tool\RespError;
+use RedisLock\Tool\Redis\NoAnswer;
+use RedisLock\Tool\Redis\Node;
+use RedisLock\Tool\Redis\RespError;
 
 /** How one server is, and how fast: from INFO, twice. What it does not tell is null. */
 final class Server

@@ -3,8 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Top;
 
-use RedisLock\Tool\Terminal;
-use RedisLock\Tool\Text;
+use RedisLock\Tool\Support\Terminal;
+use RedisLock\Tool\Support\Text;
 
 /** The screen of `top` as lines of text. */
 final class View

@@ -10,7 +10,7 @@ use PDOStatement;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\Dialect\Sql;
+use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Server;

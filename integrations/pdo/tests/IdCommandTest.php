@@ -7,13 +7,13 @@ use Closure;
 use PDO;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\TestCase;
-use RedisLock\Pdo\Diagnosis;
+use RedisLock\Pdo\Console\Diagnosis;
+use RedisLock\Pdo\Console\IdCommand;
 use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Table\IdRow;
+use RedisLock\Pdo\Table\RawConnection;
+use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Tests\Support\Server;
-use RedisLock\Pdo\Writes\IdCommand;
-use RedisLock\Pdo\Writes\IdRow;
-use RedisLock\Pdo\Writes\RawConnection;
-use RedisLock\Pdo\Writes\Unfinished;
 
 /** The shared part of redislock:once, and the messages that lead to it. */
 final class IdCommandTest extends TestCase

@@ -9,11 +9,11 @@ use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\CleanUp;
 use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Table\IdRow;
+use RedisLock\Pdo\Table\RawConnection;
+use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Server;
-use RedisLock\Pdo\Writes\IdRow;
-use RedisLock\Pdo\Writes\RawConnection;
-use RedisLock\Pdo\Writes\Unfinished;
 use RedisLock\Pdo\Writes\UnfinishedException;
 
 /** The time and the mark of an id, and what is left of it after exit(). */

@@ -6,7 +6,7 @@ namespace RedisLock\Pdo\Tests;
 use PDOException;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
-use RedisLock\Pdo\Diagnosis;
+use RedisLock\Pdo\Console\Diagnosis;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Server;

@@ -12,11 +12,11 @@ use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\CleanUp;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Unfenced;
-use RedisLock\Pdo\Writes\Claim;
 use RedisLock\Pdo\Writes\Scope;
 
 /** The fence's own statements must not lose an application's write, or make its work fail. */

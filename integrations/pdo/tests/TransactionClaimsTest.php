@@ -6,7 +6,7 @@ namespace RedisLock\Pdo\Tests;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\StaleFenceException;
-use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\TransactionClaims;
 
 /** What each sequence of events leaves to check. An event with ":a" concerns that claim. */

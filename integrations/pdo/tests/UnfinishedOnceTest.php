@@ -11,9 +11,9 @@ use PDO;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Table\RecordedId;
+use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Tests\Support\Server;
-use RedisLock\Pdo\Writes\RecordedId;
-use RedisLock\Pdo\Writes\Unfinished;
 use RedisLock\Pdo\Writes\UnfinishedException;
 
 /** FenceGuard::once() must not report work as done that has not run, or that may be unfinished. */

@@ -39,12 +39,12 @@ function copy_tool(string $folder): string
 }
 
 /** The server of a DSN as the tool reaches it, in this process. */
-function tool_node(string $dsn, float $timeout = 30.0): RedisLock\Tool\Node
+function tool_node(string $dsn, float $timeout = 30.0): RedisLock\Tool\Redis\Node
 {
 	foreach (['Masters', 'Node', 'NoAnswer', 'RespError'] as $class) {
 		require_once tool_classes() . "/$class.php";
 	}
-	return (new RedisLock\Tool\Masters(new RedisLock\Client($dsn, connectTimeout: 30.0, timeout: $timeout)))->given[0];
+	return (new RedisLock\Tool\Redis\Masters(new RedisLock\Client($dsn, connectTimeout: 30.0, timeout: $timeout)))->given[0];
 }
 
 /** The tool while it runs. What it prints is read line by line; who never prints one is ended by the test's time limit. */

@@ -5,15 +5,15 @@ namespace RedisLock\Laravel\Cache;
 
 use Illuminate\Events\CallQueuedListener;
 use LogicException;
+use RedisLock\Common\Retry\Cause;
+use RedisLock\Common\Retry\Retry;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Config\Extension;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\LostException;
 use RedisLock\Mutex;
-use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Semaphore;
-use RedisLock\Worker\Cause;
-use RedisLock\Worker\Printable;
-use RedisLock\Worker\Retry;
 use Throwable;
 use WeakMap;
 

@@ -6,13 +6,13 @@ namespace RedisLock\Laravel\Cache;
 use Illuminate\Cache\Limiters\ConcurrencyLimiter;
 use Illuminate\Cache\Limiters\LimiterTimeoutException;
 use InvalidArgumentException;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Config\Extension;
 use RedisLock\Mutex;
 use RedisLock\RedisLockException;
 use RedisLock\Semaphore;
-use RedisLock\Worker\Printable;
-use RedisLock\Worker\Uninterrupted;
 use ValueError;
 
 /**

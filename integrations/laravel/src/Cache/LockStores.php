@@ -13,13 +13,13 @@ use Illuminate\Contracts\Foundation\Application;
 use Illuminate\Contracts\Redis\Factory as RedisFactory;
 use InvalidArgumentException;
 use LogicException;
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Unique\UniqueJobs;
 use RedisLock\Mutex;
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Printable;
 
 /** Makes and finds the cache stores whose driver is "redislock". */
 final class LockStores

@@ -9,6 +9,8 @@ use Illuminate\Cache\Limiters\ConcurrencyLimiter;
 use Illuminate\Cache\RedisStore;
 use Illuminate\Console\Scheduling\CacheSchedulingMutex;
 use RedisLock\Client;
+use RedisLock\Common\Retry\Retry;
+use RedisLock\Common\Support\Capabilities;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Config\Settings;
@@ -17,8 +19,6 @@ use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Unique\UniqueJobs;
 use RedisLock\Mutex;
 use RedisLock\Semaphore;
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Retry;
 
 use function str_starts_with;
 

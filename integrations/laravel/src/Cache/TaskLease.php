@@ -4,13 +4,13 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Cache;
 
 use Illuminate\Support\Facades\Log;
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\Config\ConfigReports;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Printable;
-use RedisLock\Worker\Report;
 
 /**
  * The setting redislock.task_lease, and the reports for a task that cannot have it.

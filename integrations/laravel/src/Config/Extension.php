@@ -3,8 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Config;
 
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Host;
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Host;
 use RuntimeException;
 
 /**

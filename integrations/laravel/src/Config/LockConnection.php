@@ -7,11 +7,11 @@ use Illuminate\Contracts\Foundation\Application;
 use Illuminate\Contracts\Redis\Factory;
 use Illuminate\Redis\Connections\PhpRedisConnection;
 use RedisLock\Client;
+use RedisLock\Common\Retry\Patience;
+use RedisLock\Common\Retry\Retry;
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Host;
 use RedisLock\Laravel\Support\Reporter;
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Host;
-use RedisLock\Worker\Patience;
-use RedisLock\Worker\Retry;
 
 /**
  * One of Laravel's Redis connections, for locks: the same server, database and prefix, so that the keys are those of

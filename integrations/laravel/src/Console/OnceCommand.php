@@ -9,7 +9,7 @@ use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Writes\ConnectionName;
 use RedisLock\Laravel\Writes\PdoSwitch;
-use RedisLock\Pdo\Writes\IdCommand;
+use RedisLock\Pdo\Console\IdCommand;
 use Symfony\Component\Console\Output\OutputInterface;
 
 /** @internal */

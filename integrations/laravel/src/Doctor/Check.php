@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Doctor;
 
 use Closure;
+use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\Cache\LockStores;
-use RedisLock\Worker\Report;
 use Throwable;
 
 /**

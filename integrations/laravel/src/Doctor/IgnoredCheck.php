@@ -5,15 +5,15 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Doctor;
 
 use RedisLock\Client;
+use RedisLock\Common\Console\ClientSettings;
+use RedisLock\Common\Console\Sources;
+use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Config\ConfigReports;
 use RedisLock\Laravel\Jobs\JobReports;
 use RedisLock\Laravel\Queue\WorkerTimeout;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Tasks\TaskReports;
-use RedisLock\Worker\ClientSettings;
-use RedisLock\Worker\Report;
-use RedisLock\Worker\Sources;
 
 /**
  * The findings of the doctor command about what the application asks for, but does not get.

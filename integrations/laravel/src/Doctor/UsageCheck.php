@@ -4,8 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Doctor;
 
+use RedisLock\Common\Console\Sources;
 use RedisLock\Laravel\Writes\ConnectionName;
-use RedisLock\Worker\Sources;
 use RuntimeException;
 
 /**

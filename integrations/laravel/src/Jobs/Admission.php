@@ -6,6 +6,8 @@ namespace RedisLock\Laravel\Jobs;
 use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Facades\Log;
+use RedisLock\Common\Support\Holder;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Events\FencedJobSkipped;
@@ -22,8 +24,6 @@ use RedisLock\Laravel\Requeueing\Redelivery;
 use RedisLock\Laravel\Requeueing\Requeue;
 use RedisLock\Laravel\Support\Rescue;
 use RedisLock\Mutex;
-use RedisLock\Worker\Holder;
-use RedisLock\Worker\Printable;
 
 /**
  * Decides whether a delivered job runs now. One that does not is parked, requeued, dropped or failed.

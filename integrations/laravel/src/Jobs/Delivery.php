@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Jobs;
 use Closure;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Facades\Config;
+use RedisLock\Common\Support\Callbacks;
 use RedisLock\FailureException;
 use RedisLock\Laravel\Cache\Fences;
 use RedisLock\Laravel\Cache\LocalFence;
@@ -38,7 +39,6 @@ use RedisLock\Laravel\Writes\TableAccess;
 use RedisLock\Laravel\Writes\UnfencedWrites;
 use RedisLock\Mutex;
 use RedisLock\NotAcquiredException;
-use RedisLock\Worker\Callbacks;
 
 /**
  * One pass of a job or a Callback through Fenced: it acquires the lock, runs the job under it, and releases it.

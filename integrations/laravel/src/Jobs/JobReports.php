@@ -11,13 +11,13 @@ use Illuminate\Events\CallQueuedListener;
 use Illuminate\Mail\SendQueuedMailable;
 use Illuminate\Notifications\SendQueuedNotifications;
 use Illuminate\Queue\Jobs\SyncJob;
+use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\Cache\LiveLocks;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Locking\Callback;
 use RedisLock\Laravel\Locking\Terms;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
-use RedisLock\Worker\Report;
 
 /**
  * The settings and options of the Fenced middleware that cannot be applied to a job.

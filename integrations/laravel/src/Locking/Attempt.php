@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Locking;
 
 use Closure;
+use RedisLock\Common\Support\Printable;
 use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
@@ -14,7 +15,6 @@ use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\LostException;
 use RedisLock\Mutex;
-use RedisLock\Worker\Printable;
 
 /**
  * One run of a job under a lock. If the lock is lost, it stops the job without harming what the process does next.

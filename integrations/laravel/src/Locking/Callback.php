@@ -9,13 +9,13 @@ use Illuminate\Database\Connection;
 use Illuminate\Queue\Jobs\SyncJob;
 use LogicException;
 use PDOException;
+use RedisLock\Common\Support\Callbacks;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Laravel\Support\LostWithoutExtension;
 use RedisLock\Laravel\Writes\ConnectionName;
 use RedisLock\LostException;
 use RedisLock\NotAcquiredException;
-use RedisLock\Worker\Callbacks;
-use RedisLock\Worker\Printable;
 use Throwable;
 
 /**

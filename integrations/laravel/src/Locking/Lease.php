@@ -11,6 +11,8 @@ use Illuminate\Queue\Jobs\Job;
 use Illuminate\Support\Facades\Log;
 use InvalidArgumentException;
 use LogicException;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Common\Support\Report;
 use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Cache\LockStores;
@@ -26,8 +28,6 @@ use RedisLock\Laravel\Requeueing\Contention;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\Mutex;
-use RedisLock\Worker\Printable;
-use RedisLock\Worker\Report;
 use ValueError;
 
 /**

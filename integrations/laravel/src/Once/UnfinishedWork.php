@@ -9,9 +9,9 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Connection;
 use Illuminate\Queue\Jobs\SyncJob;
 use RedisLock\Laravel\Queue\JobRun;
-use RedisLock\Pdo\Writes\Claim;
-use RedisLock\Pdo\Writes\RecordedId;
-use RedisLock\Pdo\Writes\Unfinished;
+use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Table\RecordedId;
+use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Writes\UnfinishedException;
 
 /**

@@ -11,11 +11,11 @@ use Illuminate\Database\Connection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Query\Builder;
 use Illuminate\Support\Testing\Fakes\EventFake;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\QueryHooks;
 use RedisLock\Laravel\Writes\ConnectionName;
 use RedisLock\Pdo\Writes\Scope;
-use RedisLock\Worker\Printable;
 use WeakMap;
 
 /**

@@ -8,11 +8,11 @@ use Closure;
 use Illuminate\Queue\Events\JobAttempted;
 use Illuminate\Support\Carbon;
 use RedisLock\Client;
+use RedisLock\Common\Support\Holder;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Queue\Caller;
 use RedisLock\Laravel\Queue\JobLabel;
 use RedisLock\Laravel\Queue\JobRun;
-use RedisLock\Worker\Holder;
 
 /**
  * Lets a job of Fenced::writes() wait for its lock in the queue, so that its worker can run other jobs.

@@ -15,6 +15,7 @@ use Illuminate\Queue\Jobs\Job as BaseJob;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Carbon;
 use LogicException;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\LiveLocks;
 use RedisLock\Laravel\Locking\Terms;
 use RedisLock\Laravel\Queue\Caller;
@@ -24,7 +25,6 @@ use RedisLock\Laravel\Queue\JobsTable;
 use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\Laravel\Queue\QueuedJobs;
 use RedisLock\NotAcquiredException;
-use RedisLock\Worker\Printable;
 use ReflectionMethod;
 use RuntimeException;
 

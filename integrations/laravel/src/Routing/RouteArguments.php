@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Routing;
 
 use InvalidArgumentException;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Config\Extension;
-use RedisLock\Worker\Printable;
 
 /**
  * The arguments of FencedRoute. Their string form is public, and is stored in cached routes.

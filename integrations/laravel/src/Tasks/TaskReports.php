@@ -9,9 +9,9 @@ use Illuminate\Console\CommandMutex as CommandMutexContract;
 use Illuminate\Console\Scheduling\Event;
 use Illuminate\Console\Scheduling\Schedule;
 use Illuminate\Contracts\Queue\Job;
+use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\Cache\TaskLease;
 use RedisLock\Laravel\Support\Environment;
-use RedisLock\Worker\Report;
 
 /**
  * Finds the tasks that the setting redislock.task_lease does not reach. Each method returns null if it does reach them,

@@ -19,12 +19,12 @@ use Illuminate\Queue\SyncQueue;
 use Illuminate\Support\Facades\Log;
 use Illuminate\Support\Str;
 use RedisLock\Client;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\Lock;
 use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Queue\QueuedJobs;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\DatabaseConnections;
-use RedisLock\Worker\Printable;
 use WeakMap;
 
 /**

@@ -9,12 +9,12 @@ use Illuminate\Database\Connection;
 use PDOException;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Sql\Statement;
+use RedisLock\Pdo\Sql\StatementKind;
+use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Table\RawConnection;
 use RedisLock\Pdo\Unfenced;
-use RedisLock\Pdo\Writes\Claim;
-use RedisLock\Pdo\Writes\RawConnection;
 use RedisLock\Pdo\Writes\Scope;
-use RedisLock\Pdo\Writes\Statement;
-use RedisLock\Pdo\Writes\StatementKind;
 use WeakMap;
 use WeakReference;
 

@@ -6,7 +6,7 @@ namespace RedisLock\Laravel\Writes;
 
 use Illuminate\Database\Connection;
 use PDO;
-use RedisLock\Pdo\Writes\Statement;
+use RedisLock\Pdo\Sql\Statement;
 
 /**
  * Judges a statement on a connection that the running fence or once() does not cover.

@@ -7,7 +7,7 @@ namespace RedisLock\Laravel\Writes;
 use Illuminate\Database\Connection;
 use PDOException;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\Writes\RawConnection;
+use RedisLock\Pdo\Table\RawConnection;
 
 /**
  * Tries the fence table with a write that changes no row.

@@ -6,15 +6,15 @@ namespace RedisLock\Laravel\Writes;
 
 use Closure;
 use Illuminate\Database\Connection;
+use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\LostException;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Sql\StatementKind;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Unfenced;
-use RedisLock\Pdo\Writes\Claim;
 use RedisLock\Pdo\Writes\Scope;
-use RedisLock\Pdo\Writes\StatementKind;
-use RedisLock\Worker\Report;
 
 /**
  * Guards the writes that fenced code makes where no fence table checks them.

@@ -12,8 +12,8 @@ use Illuminate\Routing\Route as Registered;
 use Illuminate\Support\Facades\Event;
 use Illuminate\Support\Facades\Route;
 use LogicException;
+use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\FencedRoute;
-use RedisLock\Worker\Report;
 use ReflectionProperty;
 
 /** For tests of FencedRoute. Member 1 belongs to counter 1, which has one note. */

@@ -6,6 +6,7 @@ namespace RedisLock\Pdo\Dialect;
 
 use PDO;
 use PDOException;
+use RedisLock\Pdo\Sql\Sql;
 
 /**
  * Asks PostgreSQL or MySQL for the stored code that a query can run.

@@ -4,8 +4,13 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Writes;
 
-use RedisLock\Pdo\Dialect\Sql;
-use RedisLock\Pdo\Dialect\Syntax;
+use RedisLock\Pdo\Sql\CallEffect;
+use RedisLock\Pdo\Sql\QueryNames;
+use RedisLock\Pdo\Sql\Sql;
+use RedisLock\Pdo\Sql\Statement;
+use RedisLock\Pdo\Sql\StatementKind;
+use RedisLock\Pdo\Sql\Syntax;
+use RedisLock\Pdo\Table\RawConnection;
 use WeakReference;
 
 /**

@@ -5,6 +5,9 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Writes;
 
 use RedisLock\Pdo\Dialect\Catalogue;
+use RedisLock\Pdo\Sql\CallEffect;
+use RedisLock\Pdo\Sql\QueryNames;
+use RedisLock\Pdo\Table\RawConnection;
 
 /**
  * Finds out whether a query runs a stored function that may write, directly or through other functions and views.

@@ -5,11 +5,11 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Tests\Sequences;
 
 use PDO;
-use RedisLock\Pdo\Dialect\Sql;
 use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Sql\Sql;
+use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Table\RawConnection;
 use RedisLock\Pdo\Tests\Support\Server;
-use RedisLock\Pdo\Writes\Claim;
-use RedisLock\Pdo\Writes\RawConnection;
 
 /** The tables that all sequences of a set-up share, and what other processes see and do there. */
 final class Database

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests\Sequences;
 
-use RedisLock\Pdo\Writes\IdRow;
+use RedisLock\Pdo\Table\IdRow;
 
 /** What happened in one step "once". */
 final class OnceCall

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests\Sequences;
 
-use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Table\Claim;
 use SplObjectStorage;
 
 /** What happened in one run of a sequence. A row is known by the position of the step that has inserted it. */

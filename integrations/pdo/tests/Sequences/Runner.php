@@ -7,10 +7,10 @@ namespace RedisLock\Pdo\Tests\Sequences;
 use Closure;
 use PDOException;
 use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Tests\Support\Story;
 use RedisLock\Pdo\Unfenced;
-use RedisLock\Pdo\Writes\Claim;
-use RedisLock\Pdo\Writes\IdRow;
 use RedisLock\Pdo\Writes\Scope;
 
 /** Runs one sequence, with or without the fence, as a job that catches every error and continues. */

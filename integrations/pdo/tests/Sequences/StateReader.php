@@ -4,9 +4,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests\Sequences;
 
-use RedisLock\Pdo\Dialect\Sql;
+use RedisLock\Pdo\Sql\Sql;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Tests\Support\Story;
-use RedisLock\Pdo\Writes\Claim;
 use RedisLock\Pdo\Writes\Claimer;
 use RedisLock\Pdo\Writes\FencedConnection;
 use RedisLock\Pdo\Writes\TransactionClaims;

@@ -5,7 +5,7 @@ namespace RedisLock\Pdo\Tests\Support;
 
 use Closure;
 use PDO;
-use RedisLock\Pdo\Diagnosis;
+use RedisLock\Pdo\Console\Diagnosis;
 use Throwable;
 
 trait Failures

@@ -6,9 +6,9 @@ namespace RedisLock\Pdo\Tests\Support;
 
 use PDO;
 use PDOException;
-use RedisLock\Pdo\Writes\RawConnection;
+use RedisLock\Pdo\Sql\StatementKind;
+use RedisLock\Pdo\Table\RawConnection;
 use RedisLock\Pdo\Writes\Scope;
-use RedisLock\Pdo\Writes\StatementKind;
 use RedisLock\Pdo\Writes\StatementReader;
 use RedisLock\Pdo\Writes\TransactionClaims;
 use RedisLock\Pdo\Writes\TransactionStatus;

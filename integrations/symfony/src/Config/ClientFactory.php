@@ -5,10 +5,10 @@ namespace RedisLock\Symfony\Config;
 
 use Closure;
 use RedisLock\Client;
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Host;
 use RedisLock\LockProvider;
 use RedisLock\Testing\FakeClient;
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Host;
 use WeakMap;
 
 /**

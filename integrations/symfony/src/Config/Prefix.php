@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Config;
 
-use RedisLock\Worker\Host;
+use RedisLock\Common\Support\Host;
 
 /** @internal The prefix of the rows in the fence table. */
 final class Prefix

@@ -6,7 +6,7 @@ namespace RedisLock\Symfony\Config;
 
 use ArrayObject;
 use Closure;
-use RedisLock\Worker\Report;
+use RedisLock\Common\Support\Report;
 use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Definition;

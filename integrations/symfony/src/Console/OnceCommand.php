@@ -3,9 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Console;
 
+use RedisLock\Pdo\Console\IdCommand;
 use RedisLock\Pdo\FenceGuard;
-use RedisLock\Pdo\Writes\IdCommand;
-use RedisLock\Pdo\Writes\RawConnection;
+use RedisLock\Pdo\Table\RawConnection;
 use RedisLock\Symfony\Config\Prefix;
 use RedisLock\Symfony\Writes\Databases;
 use Symfony\Component\Console\Attribute\AsCommand;

@@ -3,18 +3,18 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Console;
 
-use RedisLock\Pdo\Diagnosis;
+use RedisLock\Common\Console\DoctorInput;
+use RedisLock\Common\Console\Sources;
+use RedisLock\Common\Console\ToolFiles;
+use RedisLock\Common\Console\ToolHelp;
+use RedisLock\Common\Console\ToolProcess;
+use RedisLock\Common\Support\Host;
+use RedisLock\Pdo\Console\Diagnosis;
 use RedisLock\Symfony\Config\Dsn;
 use RedisLock\Symfony\Doctor\Audit;
 use RedisLock\Symfony\Doctor\DoctorOptions;
 use RedisLock\Symfony\Doctor\SettingsCheck;
 use RedisLock\Symfony\Writes\Databases;
-use RedisLock\Worker\DoctorInput;
-use RedisLock\Worker\Host;
-use RedisLock\Worker\Sources;
-use RedisLock\Worker\ToolFiles;
-use RedisLock\Worker\ToolHelp;
-use RedisLock\Worker\ToolProcess;
 use RuntimeException;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Console\Attribute\AsCommand;

@@ -5,10 +5,10 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Doctor;
 
 use Closure;
+use RedisLock\Common\Console\ClientSettings;
+use RedisLock\Common\Console\DoctorInput;
 use RedisLock\Symfony\Config\Settings;
 use RedisLock\Symfony\Config\Wiring;
-use RedisLock\Worker\ClientSettings;
-use RedisLock\Worker\DoctorInput;
 use Throwable;
 
 /**

@@ -4,10 +4,10 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Doctor;
 
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Report;
 use RedisLock\Symfony\Config\Settings;
 use RedisLock\Symfony\Config\Wiring;
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Report;
 
 /**
  * Reports the settings of Messenger that have no effect, and the locks that are never taken. IgnoredOptions reports

@@ -6,6 +6,8 @@ namespace RedisLock\Symfony\Doctor;
 
 use InvalidArgumentException;
 use RedisLock\Client;
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Report;
 use RedisLock\Symfony\Config\Dsn;
 use RedisLock\Symfony\Config\Durations;
 use RedisLock\Symfony\Config\Prefix;
@@ -14,8 +16,6 @@ use RedisLock\Symfony\Config\Timeouts;
 use RedisLock\Symfony\Config\Wiring;
 use RedisLock\Symfony\Locks\TaskLease;
 use RedisLock\Symfony\LockStore;
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Report;
 
 /**
  * Decides which of the bundle's settings reach a resource of framework.lock that has its own DSN or client, and reports

@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Handling;
 
 use Closure;
-use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Support\SafePoint;

@@ -6,12 +6,12 @@ namespace RedisLock\Symfony\Handling;
 
 use Closure;
 use Fiber;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\LostException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Support\Connections;
-use RedisLock\Worker\Printable;
-use RedisLock\Worker\Uninterrupted;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;

@@ -9,7 +9,7 @@ use Doctrine\DBAL\Exception\TableNotFoundException;
 use Doctrine\ORM\UnitOfWork;
 use PDO;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Symfony\Config\IgnoredLockException;
 use RedisLock\Symfony\Config\Prefix;

@@ -4,11 +4,11 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Handling;
 
 use InvalidArgumentException;
+use RedisLock\Common\Retry\Cause;
+use RedisLock\Common\Support\Printable;
 use RedisLock\LostException;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Symfony\Support\Connections;
-use RedisLock\Worker\Cause;
-use RedisLock\Worker\Printable;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Middleware\StackInterface;

@@ -5,8 +5,8 @@ namespace RedisLock\Symfony\Handling;
 
 use Psr\Log\LoggerInterface;
 use RedisLock;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
-use RedisLock\Worker\Printable;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageRetriedEvent;

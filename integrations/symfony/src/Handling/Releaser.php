@@ -5,9 +5,9 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Handling;
 
 use Psr\Log\LoggerInterface;
+use RedisLock\Common\Retry\Cause;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Symfony\Requeueing\Waker;
-use RedisLock\Worker\Cause;
-use RedisLock\Worker\Printable;
 use Throwable;
 
 /**

@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Handling;
 
 use Psr\Log\LoggerInterface;
-use RedisLock\Worker\Printable;
+use RedisLock\Common\Support\Printable;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Event\AbstractWorkerMessageEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;

@@ -3,8 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Locks;
 
+use RedisLock\Common\Support\Host;
 use RedisLock\Mutex;
-use RedisLock\Worker\Host;
 
 /**
  * What this process knows of a Key, and what must not be serialized with it: the live lock, and what was asked for.

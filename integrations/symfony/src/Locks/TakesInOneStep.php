@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Locks;
 
 use Closure;
-use RedisLock\Worker\Uninterrupted;
+use RedisLock\Common\Support\Uninterrupted;
 use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\Lock;
 use Symfony\Component\Semaphore\Key as SemaphoreKey;

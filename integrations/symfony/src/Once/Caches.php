@@ -5,10 +5,10 @@ namespace RedisLock\Symfony\Once;
 
 use Doctrine\DBAL\Connection;
 use Psr\Cache\CacheItemInterface;
-use RedisLock\Pdo\Writes\OnExit;
+use RedisLock\Common\Support\Uninterrupted;
+use RedisLock\Pdo\Table\OnExit;
 use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Symfony\Writes\OnceCall;
-use RedisLock\Worker\Uninterrupted;
 use Symfony\Component\Cache\Adapter\ProxyAdapter;
 use Throwable;
 

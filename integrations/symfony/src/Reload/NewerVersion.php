@@ -7,7 +7,7 @@ namespace RedisLock\Symfony\Reload;
 use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Mapping\ClassMetadata;
-use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Symfony\Writes\OnceCall;
 use UnitEnum;
 

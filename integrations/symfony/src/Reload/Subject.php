@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Reload;
 
 use Closure;
-use RedisLock\Pdo\Writes\Claim;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
 use ReflectionFunction;
 use Stringable;

@@ -4,8 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Requeueing;
 
+use RedisLock\Common\Support\Holder;
 use RedisLock\Symfony\Messenger\ContentionStamp;
-use RedisLock\Worker\Holder;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Symfony\Component\Messenger\Stamp\RedeliveryStamp;

@@ -5,8 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Requeueing;
 
 use Psr\Container\ContainerInterface;
+use RedisLock\Common\Support\Holder;
 use RedisLock\Symfony\Messenger\RequeuedStamp;
-use RedisLock\Worker\Holder;
 use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineReceivedStamp;
 use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
 use Symfony\Component\Messenger\Envelope;

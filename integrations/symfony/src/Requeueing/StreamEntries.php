@@ -5,12 +5,12 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Requeueing;
 
 use Closure;
+use RedisLock\Common\Support\Capabilities;
 use RedisLock\LockProvider;
 use RedisLock\Mutex;
 use RedisLock\Symfony\Config\ClientFactory;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Requirements\Requirements;
-use RedisLock\Worker\Capabilities;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
 use Symfony\Component\Messenger\Event\AbstractWorkerMessageEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;

@@ -6,9 +6,9 @@ namespace RedisLock\Symfony\Requeueing;
 
 use Closure;
 use Psr\Log\LoggerInterface;
+use RedisLock\Common\Support\Printable;
 use RedisLock\LockProvider;
 use RedisLock\Symfony\Locks\LockName;
-use RedisLock\Worker\Printable;
 use Symfony\Component\DependencyInjection\Exception\EnvNotFoundException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;

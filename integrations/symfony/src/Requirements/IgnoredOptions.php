@@ -6,12 +6,12 @@ namespace RedisLock\Symfony\Requirements;
 
 use LogicException;
 use Psr\Log\LoggerInterface;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Common\Support\Report;
 use RedisLock\Symfony\Config\IgnoredLockException;
 use RedisLock\Symfony\Messenger\Locked;
 use RedisLock\Symfony\Messenger\LockedMessage;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Worker\Printable;
-use RedisLock\Worker\Report;
 use ReflectionAttribute;
 use Symfony\Component\Messenger\Envelope;
 use Throwable;

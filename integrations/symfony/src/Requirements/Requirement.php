@@ -5,8 +5,8 @@ namespace RedisLock\Symfony\Requirements;
 
 use LogicException;
 use RedisLock;
-use RedisLock\Worker\Capabilities;
-use RedisLock\Worker\Printable;
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Printable;
 
 /**
  * The lock that one message needs.

@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Support;
 
 use Closure;
-use RedisLock\Worker\MethodTable;
+use RedisLock\Common\Support\MethodTable;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Mailer\Event\MessageEvent;
 use Symfony\Component\Messenger\Envelope;

@@ -7,7 +7,7 @@ use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Pdo\Schema;
-use RedisLock\Pdo\Writes\Unfinished;
+use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Writes\UnfinishedException;
 use RedisLock\Symfony\Tests\Fence\Webhook\WebhookTestCase;
 use Symfony\Bundle\FrameworkBundle\Console\Application;

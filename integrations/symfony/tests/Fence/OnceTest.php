@@ -11,7 +11,7 @@ use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\Writes\Unfinished;
+use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Support\Connections;

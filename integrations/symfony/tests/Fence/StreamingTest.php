@@ -7,7 +7,7 @@ namespace RedisLock\Symfony\Tests\Fence;
 use Doctrine\DBAL\Driver\PDO\Connection;
 use PDO;
 use PHPUnit\Framework\Attributes\Group;
-use RedisLock\Pdo\Dialect\Sql;
+use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\Tests\Promise\SetUps;
 use RedisLock\Symfony\Writes\StreamedResult;
 use RedisLock\Tests\Support\Databases;

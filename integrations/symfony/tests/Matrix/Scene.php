@@ -6,14 +6,14 @@ namespace RedisLock\Symfony\Tests\Matrix;
 
 use Closure;
 use RedisLock\Client;
+use RedisLock\Common\Console\ClientSettings;
+use RedisLock\Common\Support\Report;
 use RedisLock\Symfony\Doctor\Audit;
 use RedisLock\Symfony\Doctor\DoctorOptions;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Support\Log;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RedisLock\Symfony\Tests\Unlocked\Kernel;
-use RedisLock\Worker\ClientSettings;
-use RedisLock\Worker\Report;
 use ReflectionProperty;
 use SessionHandlerInterface;
 use Symfony\Component\Console\Command\Command;

@@ -1,0 +1,110 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Common\Console;
+
+use RuntimeException;
+
+/**
+ * Runs the command-line tool for a console command.
+ *
+ * @internal
+ */
+final class ToolProcess
+{
+	/** Exit statuses: that of a console for bad usage, and EX_CONFIG of sysexits.h. */
+	private const INVALID = 2;
+	private const BAD_CONFIGURATION = 78;
+
+	private const CONSOLE_OPTIONS = '/^(-[nqe]|-v{1,3}|--(no-interaction|(no-)?ansi|quiet|silent|no-debug|profile)'
+		. '|--(env|verbose)(=.*)?)$/';
+
+	/** @param list<string> $command */
+	private function __construct(private readonly array $command)
+	{
+	}
+
+	/** @throws RuntimeException if the tool cannot run here. Its code is the exit status for the command */
+	public static function find(): self
+	{
+		if (!function_exists('proc_open') || !function_exists('getenv')) {
+			throw new RuntimeException(
+				'The command-line tool needs proc_open and getenv: remove them from disable_functions, '
+					. 'or run vendor/bin/redislock',
+				self::BAD_CONFIGURATION,
+			);
+		}
+		$command = ToolFiles::command();
+		if ($command !== null) {
+			return new self($command);
+		}
+		throw new RuntimeException(
+			'The command-line tool "redislock" is missing. Run: composer require redislock/cli',
+			self::INVALID,
+		);
+	}
+
+	/**
+	 * @param array<string> $arguments
+	 * @param array<string, string> $environment added to that of this process
+	 * @return int the exit status of the tool
+	 */
+	public function run(array $arguments, #[\SensitiveParameter] array $environment): int
+	{
+		// Pass the variables as a list. If they are keyed by name, proc_open() drops empty values, such as an empty
+		// prefix.
+		$variables = [];
+		// The command of `run` inherits the variables. This tells its extension that they need not agree with php.ini.
+		$environment += ['REDISLOCK_CONSOLE' => '1'];
+		// @phpstan-ignore arguments.count, binaryOp.invalid (PHPStan sees the getenv() of tool/Support/fallbacks.php)
+		foreach ($environment + getenv() as $name => $value) {
+			$variables[] = "$name=$value";
+		}
+		[$arguments, $isQuiet] = self::withoutConsoleOptions(array_values($arguments));
+		$command = [...$this->command, ...$arguments];
+		// The tool inherits the standard streams. Given STDOUT, PHP would move the file's position back to where it was
+		// when PHP started, and the tool would overwrite what other processes have written since.
+		// @phpstan-ignore argument.type (PHP also takes a list)
+		$process = proc_open($command, $isQuiet ? [1 => ['null']] : [], $pipes, null, $variables);
+		// Ctrl-C is meant for the tool, which may have a terminal to restore. It would inherit this if it came before.
+		if (function_exists('pcntl_signal')) {
+			pcntl_signal(SIGINT, SIG_IGN);
+		}
+		return $process === false ? self::INVALID : proc_close($process);
+	}
+
+	/**
+	 * Removes the options that belong to Artisan or bin/console. The words after `run` are kept, because they may
+	 * belong to the command that it starts.
+	 *
+	 * @param list<string> $words
+	 * @return array{list<string>, bool} those for the tool, and whether the console is to be quiet
+	 */
+	private static function withoutConsoleOptions(array $words): array
+	{
+		$own = [];
+		$options = [];
+		while ($words !== [] && $words[0] !== '--' && $own !== ['run']) {
+			$word = array_shift($words);
+			// For ls and top, -n is a number.
+			$isCount = $word === '-n' && in_array($own[0] ?? null, ['ls', 'top'], true);
+			if ($isCount || preg_match(self::CONSOLE_OPTIONS, $word) !== 1) {
+				// The value of an option may look like one.
+				array_push($own, $word, ...in_array($word, ['-p', '--prefix'], true) ? array_splice($words, 0, 1) : []);
+			} elseif (in_array($word, ['-e', '--env'], true)) {
+				array_shift($words);
+			} else {
+				$options[] = $word;
+			}
+		}
+		$has = static fn (string $pattern): bool => preg_grep($pattern, $options) !== [];
+		if ($own !== [] && $own !== ['run'] && $has('/ansi$/') && preg_grep('/^--color/', $own) === []) {
+			$own[] = $has('/^--no-ansi$/') ? '--color=never' : '--color=always';
+		}
+		if (($own[0] ?? null) === 'doctor' && $has('/^(-v|--verbose)/')) {
+			$own[] = '--verbose';
+		}
+		return [[...$own, ...$words], $has('/^(-q|--quiet|--silent)$/')];
+	}
+}

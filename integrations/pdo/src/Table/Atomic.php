@@ -1,0 +1,178 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use Closure;
+use PDO;
+use PDOException;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\NotInTransactionException;
+use Throwable;
+use WeakMap;
+
+/**
+ * Runs work in a transaction, or in a savepoint of the caller's transaction, on a PDO object whose statements we cannot
+ * see.
+ *
+ * It always sets a savepoint. A savepoint does not survive its transaction, so a successful RELEASE proves that the
+ * work has not ended the transaction. PostgreSQL also refuses the RELEASE after a swallowed error, where COMMIT would
+ * silently roll back.
+ *
+ * @internal
+ */
+final class Atomic
+{
+	public const STREAMING = 'A statement is still streaming its result on this connection (PDO::ATTR_PREFETCH is 0), '
+		. 'so no transaction can begin. Read its rows and unset the statement first';
+
+	public const ENDED = 'The transaction of once() has ended inside its callback. The callback must not commit it, '
+		. 'roll it back, or swallow database errors';
+
+	private const LEFT_OPEN = 'An earlier once() could not end its transaction, because its callback had left a result '
+		. 'unread. That transaction has now been rolled back, with everything that this connection has written since. '
+		. 'Call closeCursor() in a finally block of the callback';
+
+	/** The errors with which PostgreSQL refuses to release a savepoint. */
+	private const NO_SAVEPOINT = ['3B001', '25P01', '25P02'];
+
+	/** The code of that error on MySQL, which translates its messages. */
+	private const NO_SAVEPOINT_ON_MYSQL = 1305;
+
+	/** @var array<int, true> the numbers of the savepoints that this process has open */
+	private static array $savepoints = [];
+
+	/** @var WeakMap<PDO, string>|null the savepoint in each transaction of ours that MySQL has not rolled back */
+	private static ?WeakMap $leftOpen = null;
+
+	/** @param Closure(): bool $work */
+	public static function run(RawConnection $raw, Closure $work): bool
+	{
+		self::endLeftOpen($raw);
+		// Reuse the names, because the database's query statistics keep an entry for each of them.
+		$number = 1;
+		while (isset(self::$savepoints[$number])) {
+			$number++;
+		}
+		self::$savepoints[$number] = true;
+		$savepoint = "SAVEPOINT redislock_$number";
+		try {
+			return $raw->inTransaction()
+				? self::inSavepoint($raw, $savepoint, $work)
+				: SqliteTransaction::announce($raw, static fn (): bool => self::inTransaction($raw, $savepoint, $work));
+		} finally {
+			unset(self::$savepoints[$number]);
+		}
+	}
+
+	/** @param Closure(): bool $work */
+	private static function inTransaction(RawConnection $raw, string $savepoint, Closure $work): bool
+	{
+		$rollBack = static fn () => $raw->sendIfPossible([$raw->dialect::ROLLBACK]);
+		try {
+			$raw->send([$raw->dialect::BEGIN, $savepoint]);
+			$result = OnExit::guard($work, $rollBack);
+			self::end($raw, ["RELEASE $savepoint", $raw->dialect::COMMIT]);
+			return $result;
+		} catch (Throwable $problem) {
+			$rollBack();
+			if ($raw->driver === 'mysql' && $raw->pdo()->inTransaction()) {
+				// Try again. Galera can answer ROLLBACK with a conflict, and PDO then reports an open transaction until
+				// a statement succeeds.
+				$rollBack();
+				// That fails too while a result is unread, so let the next call look for the transaction.
+				self::$leftOpen ??= new WeakMap();
+				self::$leftOpen[$raw->pdo()] = $savepoint;
+			}
+			throw $problem;
+		}
+	}
+
+	/**
+	 * Rolls back and throws if an earlier transaction of ours is still open. It would otherwise pass for the caller's,
+	 * and nobody would ever commit the work.
+	 */
+	public static function endLeftOpen(RawConnection $raw): void
+	{
+		$savepoint = self::$leftOpen[$raw->pdo()] ?? null;
+		if ($savepoint === null) {
+			return;
+		}
+		try {
+			// This stops at the RELEASE if that transaction has ended. @: with PDO::ERRMODE_WARNING it would warn.
+			@$raw->send(["RELEASE $savepoint", $raw->dialect::ROLLBACK]);
+		} catch (PDOException $problem) {
+			if (!self::lacksSavepoint($problem)) {
+				throw $problem;
+			}
+			unset(self::$leftOpen[$raw->pdo()]);
+			return;
+		}
+		unset(self::$leftOpen[$raw->pdo()]);
+		throw new CannotFenceException(self::LEFT_OPEN);
+	}
+
+	/** @param Closure(): bool $work */
+	private static function inSavepoint(RawConnection $raw, string $savepoint, Closure $work): bool
+	{
+		try {
+			$raw->send([$savepoint]);
+		} catch (PDOException $problem) {
+			throw $raw->mayStream && ($problem->errorInfo[0] ?? null) === '25P01'
+				? new CannotFenceException(self::STREAMING, 0, $problem)
+				: $problem;
+		}
+		try {
+			$undo = ["ROLLBACK TO $savepoint", "RELEASE $savepoint"];
+			$result = OnExit::guard($work, static fn () => $raw->sendIfPossible($undo));
+			self::end($raw, ["RELEASE $savepoint"]);
+			return $result;
+		} catch (Throwable $problem) {
+			try {
+				throw $problem;
+			} finally {
+				// If this throws too, PHP keeps the problem as its cause.
+				self::undo($raw, $savepoint, $problem);
+			}
+		}
+	}
+
+	/**
+	 * Rolls back to the savepoint, and throws if the caller's transaction has ended. Otherwise the caller might catch
+	 * the original problem and continue, and its writes would commit one by one.
+	 */
+	private static function undo(RawConnection $raw, string $savepoint, Throwable $problem): void
+	{
+		try {
+			$raw->send(["ROLLBACK TO $savepoint", "RELEASE $savepoint"]);
+		} catch (PDOException $failure) {
+			if (!self::lacksSavepoint($failure)) {
+				// Pass on any other error. Galera, for example, reports a conflict to only one statement.
+				throw $failure;
+			}
+			if (!$problem instanceof PDOException && !$problem instanceof NotInTransactionException) {
+				throw new NotInTransactionException(self::ENDED);
+			}
+		}
+	}
+
+	/** @param list<string> $statements */
+	private static function end(RawConnection $raw, array $statements): void
+	{
+		try {
+			$raw->send($statements);
+		} catch (PDOException $problem) {
+			throw self::lacksSavepoint($problem)
+				? new NotInTransactionException(self::ENDED, 0, $problem)
+				: $problem;
+		}
+	}
+
+	/** It does not search the message, because the error of a commit can quote the values of a row. */
+	private static function lacksSavepoint(PDOException $problem): bool
+	{
+		return ($problem->errorInfo[1] ?? null) === self::NO_SAVEPOINT_ON_MYSQL
+			|| in_array($problem->errorInfo[0] ?? null, self::NO_SAVEPOINT, true)
+			|| str_starts_with($problem->errorInfo[2] ?? '', 'no such savepoint');
+	}
+}

@@ -1,0 +1,602 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use Closure;
+use PDO;
+use PDOException;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\CleanUp;
+use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\NotInTransactionException;
+use RedisLock\Pdo\Sql\Sql;
+use RedisLock\Pdo\Sql\Statement;
+use RedisLock\Pdo\StaleFenceException;
+use Throwable;
+use WeakMap;
+
+/**
+ * The fence table as one connection sees it. A holder first claims its row, and then checks it with each commit.
+ *
+ * A claim locks the row exclusively, and a check keeps a shared lock on it until the commit. An old holder's
+ * transaction therefore either commits before its successor's claim, and so before the successor's first read, or
+ * fails. A claim and a checked commit are each sent as one message, so a client that pauses does not keep the row
+ * locked.
+ *
+ * A database cluster only compares the rows that two transactions write, so there the check also writes its row.
+ * On MySQL, each commit counts in that row, which tells a later holder whether its snapshot lacks a commit.
+ *
+ * @internal
+ */
+final class FenceTable
+{
+	private const CLAIM_ATTEMPTS = 10;
+
+	/** Without a limit, a paused holder would keep the rows of a write that autocommit had freed. */
+	public const IDLE_SECONDS = 5;
+
+	public const ROW_SECURITY = 'add a policy for this role alone that gives it access to all rows of %s. '
+		. 'Disabling row-level security would also open that table to every other role that has rights to it';
+
+	/** @var WeakMap<self, true>|null those of all MySQL connections in this process */
+	private static ?WeakMap $onMySql = null;
+
+	public readonly RawConnection $raw;
+
+	private readonly Dialect $dialect;
+
+	/** @var array{list<string>, list<string>} */
+	private readonly array $aroundWrite;
+
+	/** @var WeakMap<Claim, list<string>> the statements that check it, which each write of its job sends */
+	private WeakMap $checks;
+
+	/**
+	 * @param string $howToCreate the framework's way to create the table
+	 * @param string|null $address equal for sessions that were opened with the same settings; null: not known
+	 */
+	public function __construct(
+		PDO $pdo,
+		private readonly string $name,
+		string $howToCreate,
+		private readonly ?string $address = null,
+	) {
+		$this->raw = new RawConnection($pdo, $name, $howToCreate);
+		$this->dialect = $this->raw->dialect;
+		$this->checks = new WeakMap();
+		$this->aroundWrite = $this->dialect->aroundWrite(self::IDLE_SECONDS);
+		if ($this->raw->driver === 'mysql') {
+			self::$onMySql ??= new WeakMap();
+			self::$onMySql[$this] = true;
+		}
+	}
+
+	/**
+	 * Shuts out earlier holders, in a transaction of its own.
+	 *
+	 * @param array<Claim> $claims
+	 * @param bool $thenBegin as for Dialect::aroundClaim()
+	 */
+	public function claim(array $claims, bool $thenBegin): void
+	{
+		$this->raw->forgetRole();
+		$this->raw->route();
+		[$statements, $end] = $this->dialect->aroundClaim($thenBegin && !$this->raw->hasReplica());
+		// First check that earlier claims are still there. If a failover has lost one, claiming again would hide that
+		// an earlier holder could write in the meantime.
+		$stored = $this->storedBefore($claims);
+		$statements = [...$statements, ...$this->checks($stored)];
+		foreach (Claim::sorted($claims) as $claim) {
+			$statements[] = $this->dialect->upsert($claim->resource, $claim->fence);
+		}
+		$statements = [...$statements, ...$this->checks($claims)];
+		// The floor is read last, because a clean-up raises the floor before it deletes one of these rows.
+		foreach ($claims as $claim) {
+			$statements[] = $this->dialect->assertion('', "<= $claim->fence", lock: false);
+		}
+		for ($attempt = 1;; $attempt++) {
+			try {
+				$this->raw->send([...$statements, ...$end]);
+				break;
+			} catch (Throwable $problem) {
+				$this->raw->rollBack(isOurs: true);
+				$isConflict = $problem instanceof PDOException && $this->dialect->isConflict($problem);
+				if (!$isConflict || $attempt === self::CLAIM_ATTEMPTS) {
+					throw $this->raw->missingOr($this->refusalOr($problem, $claims, $stored));
+				}
+				// A node of a cluster may need time to apply the other transaction. All pauses add up to a second.
+				usleep(1000 << $attempt);
+			}
+		}
+		foreach ($claims as $claim) {
+			$claim->storedIn[$this->place()] = true;
+			$this->raw->awaitReplica($claim->resource, $claim->fence);
+		}
+	}
+
+	/**
+	 * Called after a schema switch, after which the table's name may refer to another table.
+	 *
+	 * @param iterable<Claim, mixed> $claims those that this session has committed
+	 */
+	public function schemaChanged(iterable $claims): void
+	{
+		foreach ($this->raw->hasRoute() ? $claims : [] as $claim => $_) {
+			// Forget where the claim is stored. The cached route may predate a switch that happened before the job, and
+			// would then name a table that never had the claim.
+			unset($claim->storedIn[$this->place()]);
+		}
+		$this->raw->schemaChanged();
+	}
+
+	/**
+	 * Claims inside the open transaction, which then holds the rows and needs no check. A refusal leaves it usable.
+	 *
+	 * @param array<Claim> $claims
+	 */
+	public function claimInTransaction(array $claims): void
+	{
+		foreach (Claim::sorted($claims) as $claim) {
+			try {
+				(new FenceGuard($this->raw->pdo(), $this->name))->check($claim->resource, $claim->fence);
+				$largest = $this->largest($claim->olderResources(), lock: true);
+				if ($this->raw->driver === 'pgsql' && $claim->olderResources() !== []) {
+					// A clean-up may have deleted the older row since check() read the floor. A plain read is enough,
+					// because locking that row has failed if it was deleted after the snapshot.
+					$largest = max($largest, $this->dialect->row($this->raw->pdo(), '')[0] ?? 0);
+				}
+			} catch (StaleFenceException $stale) {
+				$largest = $stale->largest;
+			} catch (PDOException $problem) {
+				throw $this->raw->missingOr($problem);
+			}
+			if ($largest > $claim->fence) {
+				throw new StaleFenceException($claim->name, $claim->fence, $largest);
+			}
+		}
+	}
+
+	/**
+	 * As claimInTransaction(), for a transaction that calls checkFloor() before it commits.
+	 *
+	 * MySQL cannot read the floor or an older row here: a plain read would make the transaction's snapshot, and a
+	 * locking read of an absent row would lock its gap, and so block the first claims of other names.
+	 *
+	 * @param array<Claim> $claims
+	 * @return array<int, Claim> those that need checkFloor(), by object id
+	 */
+	public function claimDeferringFloor(array $claims): array
+	{
+		$stored = $this->raw->hasRoute() ? $this->storedBefore($claims) : [];
+		if ($stored !== []) {
+			if ($this->raw->driver === 'sqlite') {
+				// Write before reading, because SQLite only waits for another writer in a transaction that has not read
+				// yet.
+				$this->raw->send([$this->dialect->touch(reset($stored)->resource)]);
+			}
+			$this->hold($stored);
+		}
+		$floorUnread = [];
+		foreach (Claim::sorted($claims) as $claim) {
+			// Read the floor now if the token is old enough to be below it, so that the job learns of a rejection at
+			// once. The clock only decides when the floor is read, and never the result.
+			if ($this->raw->driver !== 'mysql' || $claim->fence < (time() - CleanUp::MIN_KEEP) * 1e6) {
+				$this->raw->withRights(fn () => $this->claimInTransaction([$claim]));
+			} elseif ($this->raiseOnMySql($claim) || $claim->olderResources() !== []) {
+				$floorUnread[spl_object_id($claim)] = $claim;
+			}
+		}
+		return $floorUnread;
+	}
+
+	/** @param array<Claim> $claims results of claimDeferringFloor() */
+	public function checkFloor(array $claims): void
+	{
+		foreach ($claims as $claim) {
+			$largest = $this->largest(['', ...$claim->olderResources()], lock: true);
+			if ($largest > $claim->fence) {
+				throw new StaleFenceException($claim->name, $claim->fence, $largest);
+			}
+		}
+	}
+
+	/**
+	 * Whether another holder has claimed or committed since MySQL's open transaction took its snapshot. The current row
+	 * is read after the claim, because a locking read of an absent row would lock its gap.
+	 *
+	 * @param Closure(): mixed $claimNow claims inside that transaction
+	 */
+	public function missesCommits(Claim $claim, Closure $claimNow): bool
+	{
+		$read = fn (bool $lock): array =>
+			Sql::rows($this->raw->pdo(), $this->dialect->selectChecks($claim->resource, $lock))[0] ?? [0, 0];
+		try {
+			[$fence, $seen] = $read(false);
+		} catch (PDOException $problem) {
+			throw $this->raw->missingOr($problem);
+		}
+		if ((int) $fence === $claim->fence) {
+			return false;
+		}
+		$claimNow();
+		// Our own claim has counted too.
+		return (int) $read(true)[1] > (int) $seen + 1 + count($this->touches([$claim]));
+	}
+
+	/**
+	 * Throws if the table is missing. It gives an open transaction no snapshot, and does not claim.
+	 *
+	 * @throws CannotFenceException
+	 */
+	public function assertExists(): void
+	{
+		$pdo = $this->raw->pdo();
+		try {
+			if ($this->raw->driver === 'mysql' || !$this->raw->inTransaction()) {
+				Sql::rows($pdo, $this->dialect->selectNothing());
+			} elseif ($this->raw->driver === 'pgsql') {
+				Sql::run($pdo, "LOCK TABLE $this->name IN ACCESS SHARE MODE");
+			} else {
+				// Do not run it, because SQLite only waits for another writer in a transaction that has not read yet.
+				$pdo->prepare($this->dialect->selectNothing());
+			}
+		} catch (PDOException $problem) {
+			throw $this->raw->missingOr($problem);
+		}
+	}
+
+	/** Whether the claim has been committed to this table, and no successor has replaced it. */
+	public function contains(Claim $claim): bool
+	{
+		return $this->largest([$claim->resource], lock: false) === $claim->fence;
+	}
+
+	/**
+	 * Checks the claims before a statement that may commit by itself. This cannot keep a successor out.
+	 *
+	 * @param array<Claim> $claims
+	 */
+	public function peek(array $claims): void
+	{
+		// Use a locking read in a MySQL transaction, because a plain read would create the transaction's snapshot.
+		$lock = $this->raw->driver === 'mysql' && $this->raw->inTransaction();
+		$this->compareWithRights($claims, $lock);
+	}
+
+	/**
+	 * Checks early, and keeps successors out until the open transaction ends. A refusal leaves that usable.
+	 *
+	 * @param array<Claim> $claims
+	 */
+	public function hold(array $claims): void
+	{
+		$this->raw->send($this->touches($claims));
+		$this->compareWithRights($claims, lock: true);
+	}
+
+	/**
+	 * As hold(), in one message, for a COMMIT that somebody else sends next. After a failure, roll back and ask
+	 * refusalOr().
+	 *
+	 * @param array<Claim> $claims
+	 * @param bool $isLast false if other code runs before the commit, which then checks again
+	 */
+	public function checkBeforeCommit(array $claims, bool $isLast = true): void
+	{
+		$this->raw->send([...($isLast ? $this->counts($claims) : []), ...$this->checksWithRights($claims)]);
+	}
+
+	/**
+	 * Returns the text of a script with the check inside its transaction, or null if it has no place for one.
+	 *
+	 * @param array<Claim> $claims
+	 */
+	public function addCheck(Statement $statement, array $claims): ?string
+	{
+		$script = new Script($statement, $this->raw);
+		$place = $script->placeOfCheck(array_slice(explode('.', $this->name), -1)[0]);
+		if ($place === null) {
+			return null;
+		}
+		$checks = [...$this->counts($claims), ...$this->checksWithRights($claims)];
+		if ($script->maySwitchSchema()) {
+			$checks = $this->dialect->inCurrentSchema($this->raw->pdo(), $checks);
+		}
+		// Add no line break, so that the line numbers in the server's messages stay the same.
+		return substr_replace($statement->text->sql, implode('; ', $checks) . ';', $place, 0);
+	}
+
+	/**
+	 * Commits the open transaction if no later holder has claimed. After any failure it is rolled back.
+	 *
+	 * @param array<Claim> $claims
+	 * @param array<Claim> $floorUnread as for checkFloor()
+	 */
+	public function commit(array $claims, array $floorUnread): void
+	{
+		try {
+			$this->checkFloor($floorUnread);
+		} catch (Throwable $problem) {
+			$this->raw->rollBack();
+			throw $problem;
+		}
+		// Assume that the role may have changed, because a function or a statement that bypassed us can change it.
+		$this->checkAndCommit($claims, [], mayHaveOtherRole: true, isOurs: false);
+	}
+
+	/**
+	 * Runs a write that would autocommit in a transaction, so that it can be checked.
+	 *
+	 * @template T
+	 * @param array<Claim> $claims
+	 * @param Closure(): T $write false is a failure, as PDO reports it without exceptions
+	 * @param bool $checksFirst as Statement::needsCheckFirst()
+	 * @return T
+	 */
+	public function autocommit(array $claims, Closure $write, bool $checksFirst = false): mixed
+	{
+		if ($this->raw->driver === 'sqlite' && $this->raw->pdo()->getAttribute(PDO::ATTR_PERSISTENT)) {
+			$work = fn (): mixed => $this->writeAndCheck($claims, $write, $checksFirst);
+			return SqliteTransaction::announce($this->raw, $work);
+		}
+		return $this->writeAndCheck($claims, $write, $checksFirst);
+	}
+
+	/** Whether a check fails with such an error after a successor's claim. */
+	public function mayBeRefusal(Throwable $problem): bool
+	{
+		return $problem instanceof PDOException
+			&& ($this->dialect->isFailedAssertion($problem) || $this->dialect->isConflict($problem));
+	}
+
+	/**
+	 * Returns the rejection that lies behind a database error, or else the error itself. It reads the table, because
+	 * the server's error names neither the row nor its fencing token, and above READ COMMITTED only reports a conflict.
+	 *
+	 * @param array<Claim> $claims
+	 * @param array<Claim> $stored those of them whose fences the table should have
+	 */
+	public function refusalOr(Throwable $problem, array $claims, array $stored): Throwable
+	{
+		if (!$this->mayBeRefusal($problem)) {
+			return $problem;
+		}
+		$hasFailed = $problem instanceof PDOException && $this->dialect->isFailedAssertion($problem);
+		return $this->raw->withRights(function () use ($problem, $claims, $stored, $hasFailed): Throwable {
+			foreach ($claims as $claim) {
+				$largest = $this->largest([$claim->resource, ...$claim->olderResources(), ''], lock: false);
+				if ($largest > $claim->fence || ($largest < $claim->fence && in_array($claim, $stored, true))) {
+					return $this->refusal($claim, $largest);
+				}
+			}
+			// The role or the setting that hid the row may have ended with the transaction.
+			return $hasFailed && $this->dialect->hasRowSecurity($this->raw->pdo(), forThisRole: false)
+				? $this->hiddenRow()
+				: $problem;
+		}, isCheck: true, mayHaveOtherRole: true);
+	}
+
+	/** @param array<Claim> $claims */
+	private function writeAndCheck(array $claims, Closure $write, bool $checksFirst): mixed
+	{
+		[$begin, $then] = $this->aroundWrite;
+		$result = false;
+		try {
+			$this->raw->send($begin);
+			if ($checksFirst) {
+				$this->hold($claims);
+				$claims = [];
+			}
+			return $result = $write();
+		} finally {
+			if ($result === false) {
+				$this->raw->rollBack($then, isOurs: true);
+			} else {
+				$this->checkAndCommit($claims, $then, $this->raw->hasLeftRole(), isOurs: true);
+			}
+		}
+	}
+
+	/**
+	 * @param array<Claim> $claims
+	 * @param list<string> $then statements to run after the commit
+	 * @param bool $isOurs false if the application has begun the transaction
+	 */
+	private function checkAndCommit(array $claims, array $then, bool $mayHaveOtherRole, bool $isOurs): void
+	{
+		try {
+			$checks = $mayHaveOtherRole ? $this->checksWithRights($claims) : $this->checks($claims);
+			$checks = [...$this->counts($claims), ...$checks];
+			if ($this->raw->endsThroughPdo($isOurs)) {
+				$this->raw->send($checks);
+				if (!$this->raw->pdo()->commit()) {
+					throw new PDOException((string) $this->raw->pdo()->errorInfo()[2]);
+				}
+			} else {
+				// A bare COMMIT keeps the meaning that the application's settings give it.
+				$this->raw->send([...$checks, $isOurs ? $this->dialect::COMMIT : 'COMMIT', ...$then]);
+			}
+		} catch (Throwable $problem) {
+			$this->raw->rollBack($then, $isOurs);
+			throw $this->refusalOr($problem, $claims, stored: $claims);
+		}
+	}
+
+	/** @return bool whether the row may be new. Unlike FenceGuard, it leaves LAST_INSERT_ID() as it is */
+	private function raiseOnMySql(Claim $claim): bool
+	{
+		try {
+			$rows = $this->raw->send([
+				$this->dialect->upsert($claim->resource, $claim->fence),
+				$this->dialect->assertion($claim->resource, "= $claim->fence", lock: true),
+				...$this->touches([$claim]),
+			]);
+		} catch (PDOException $problem) {
+			throw $this->dialect->isFailedAssertion($problem)
+				? new StaleFenceException($claim->name, $claim->fence, $this->largest([$claim->resource], lock: true))
+				: $this->raw->missingOr($problem);
+		}
+		if (!$this->raw->pdo()->inTransaction()) {
+			throw new NotInTransactionException(
+				'The database ended the transaction before the fencing token was recorded, '
+					. 'because of a deadlock or a statement that commits implicitly',
+			);
+		}
+		return $rows === 1;
+	}
+
+	/** @param array<Claim> $claims */
+	private function compareWithRights(array $claims, bool $lock): void
+	{
+		try {
+			$this->raw->withRights(fn () => $this->compare($claims, $lock), isCheck: true);
+		} catch (PDOException $problem) {
+			// With MariaDB's innodb_snapshot_isolation, a successor's claim makes a locking read fail.
+			throw $this->raw->driver === 'mysql' ? $this->refusalOr($problem, $claims, stored: []) : $problem;
+		}
+	}
+
+	/** @param array<Claim> $claims */
+	private function compare(array $claims, bool $lock): void
+	{
+		foreach (Claim::sorted($claims) as $claim) {
+			// Skip the older row, which the claim has already read. If it is absent, MySQL would lock its gap and hold
+			// up other names.
+			$older = $lock && $this->raw->driver === 'mysql' ? [] : $claim->olderResources();
+			$largest = $this->largest([$claim->resource, ...$older], $lock);
+			if ($largest !== $claim->fence) {
+				throw $this->refusal($claim, $largest);
+			}
+		}
+	}
+
+	/**
+	 * @param array<Claim> $claims
+	 * @return list<string>
+	 */
+	private function touches(array $claims): array
+	{
+		return $this->raw->session()->isCluster
+			? array_map(fn (Claim $claim): string => $this->dialect->touch($claim->resource), Claim::sorted($claims))
+			: [];
+	}
+
+	/**
+	 * Returns the statements that count a commit for missesCommits(). In a cluster, each check does that already.
+	 *
+	 * @param array<Claim> $claims
+	 * @return list<string>
+	 */
+	private function counts(array $claims): array
+	{
+		if ($this->raw->driver !== 'mysql' || $claims === [] || $this->raw->session()->isCluster) {
+			return [];
+		}
+		foreach (self::$onMySql ?? [] as $other => $_) {
+			// Leave the count to another open transaction of this holder. The update would wait for its shared lock, or
+			// fail its check under innodb_snapshot_isolation.
+			if ($other !== $this) {
+				$claims = array_filter($claims, fn (Claim $claim): bool => !$other->mayCommit($claim, $this));
+			}
+		}
+		return array_map(fn (Claim $claim): string => $this->dialect->touch($claim->resource), Claim::sorted($claims));
+	}
+
+	/** Whether this connection has an open transaction under the claim, on the table that the other one reaches. */
+	private function mayCommit(Claim $claim, self $other): bool
+	{
+		try {
+			return isset($this->checks[$claim]) && $this->raw->inTransaction()
+				&& $this->raw->reachesSameTable($other->raw);
+		} catch (PDOException) {
+			// That connection is busy or lost, which must not fail the other's commit.
+			return true;
+		}
+	}
+
+	/**
+	 * @param array<Claim> $claims
+	 * @return list<string>
+	 */
+	private function checks(array $claims): array
+	{
+		$statements = [];
+		foreach (Claim::sorted($claims) as $claim) {
+			$this->checks[$claim] ??= $this->checksOf($claim);
+			$statements = [...$statements, ...$this->checks[$claim]];
+		}
+		return $statements;
+	}
+
+	/**
+	 * @param array<Claim> $claims
+	 * @return list<string>
+	 */
+	private function checksWithRights(array $claims): array
+	{
+		[$before, $after] = $this->raw->switchOfRole(isCheck: true);
+		return [...$before, ...$this->checks($claims), ...$after];
+	}
+
+	/** @return list<string> */
+	private function checksOf(Claim $claim): array
+	{
+		$statements = $this->touches([$claim]);
+		$statements[] = $this->dialect->assertion($claim->resource, "= $claim->fence", lock: true);
+		foreach ($claim->olderResources() as $resource) {
+			// Do not lock the older row. If it is absent, MySQL would lock its gap and hold up other names.
+			$statements[] = $this->dialect->assertion($resource, "<= $claim->fence", lock: false);
+		}
+		return $statements;
+	}
+
+	/**
+	 * Returns a key that is equal for two sessions that reach the same table, or its copy after a failover. It differs
+	 * between tenants.
+	 */
+	private function place(): string
+	{
+		return "$this->address\0{$this->raw->route()->schema}\0$this->name";
+	}
+
+	/**
+	 * @param array<Claim> $claims
+	 * @return array<Claim> those that an earlier session has committed to this table
+	 */
+	private function storedBefore(array $claims): array
+	{
+		// A cluster is exempt. It loses no commit, but this node may not have applied the claim yet.
+		return $this->address === null || $this->raw->session()->isCluster
+			? []
+			: array_filter($claims, fn (Claim $claim): bool => isset($claim->storedIn[$this->place()]));
+	}
+
+	/** @param list<string> $resources */
+	private function largest(array $resources, bool $lock): int
+	{
+		// Use a locking read if there is a replica, because a proxy sends such a read to the primary.
+		$lock = $lock || $this->raw->hasReplica();
+		$read = fn (string $resource): int =>
+			(int) (Sql::rows($this->raw->pdo(), $this->dialect->select($resource, $lock))[0][0] ?? 0);
+		try {
+			return max([0, ...array_map($read, $resources)]);
+		} catch (PDOException $problem) {
+			throw $this->raw->missingOr($problem);
+		}
+	}
+
+	private function refusal(Claim $claim, int $largest): StaleFenceException|CannotFenceException
+	{
+		return $largest < $claim->fence && $this->dialect->hasRowSecurity($this->raw->pdo(), forThisRole: true)
+			? $this->hiddenRow()
+			: new StaleFenceException($claim->name, $claim->fence, $largest);
+	}
+
+	private function hiddenRow(): CannotFenceException
+	{
+		$remedy = sprintf(self::ROW_SECURITY, $this->name);
+		return new CannotFenceException("Row-level security hides the lock's row in $this->name: $remedy");
+	}
+}

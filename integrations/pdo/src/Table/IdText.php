@@ -1,0 +1,34 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+/**
+ * An id or the name of a lock in a log or on a terminal. It can have any bytes, and often comes from a request.
+ *
+ * @internal
+ */
+final class IdText
+{
+	public static function quoted(string $id): string
+	{
+		$json = json_encode($id, JSON_INVALID_UTF8_SUBSTITUTE | JSON_UNESCAPED_SLASHES | JSON_UNESCAPED_UNICODE);
+		// JSON lets DEL, the C1 controls and changes of the writing direction through.
+		$escape = static fn (array $match): string =>
+			$match[0] === "\x7f" ? '\u007f' : trim((string) json_encode($match[0]), '"');
+		return (string) preg_replace_callback('/[\p{Cc}\p{Cf}]/u', $escape, (string) $json);
+	}
+
+	/** Replaces control characters, line separators, changes of direction and invalid UTF-8 with "?". */
+	public static function printable(string $text): string
+	{
+		return preg_replace('/[\p{Cc}\x{2028}-\x{202e}\x{2066}-\x{2069}]/u', '?', $text)
+			?? (string) preg_replace('/[^ -~]/', '?', $text);
+	}
+
+	/** For a command that somebody may paste into a shell: a placeholder, unless the id needs no quotes. */
+	public static function asArgument(string $id): string
+	{
+		return preg_match('~^[a-z0-9][a-z0-9_:./@-]*$~iD', $id) === 1 ? $id : 'ID';
+	}
+}

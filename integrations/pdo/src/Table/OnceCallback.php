@@ -1,0 +1,59 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use Generator;
+use LogicException;
+use ReflectionException;
+use ReflectionGenerator;
+
+/**
+ * Makes sure that the callback of once() has done its work before its ID commits.
+ *
+ * @internal
+ */
+final class OnceCallback
+{
+	/** The generators of these classes only fetch rows, so a callback that returns one has left no work undone. */
+	private const CURSORS = [
+		'Illuminate\Database\ConnectionInterface',
+		'Doctrine\DBAL\Connection',
+		'Doctrine\DBAL\Result',
+		'Doctrine\ORM\Internal\Hydration\AbstractHydrator',
+	];
+
+	/**
+	 * Call this inside the transaction, with what the callback has returned.
+	 *
+	 * @template T
+	 * @param T $result
+	 * @return T
+	 * @throws LogicException if the result is a generator with code that would never run
+	 */
+	public static function refuseGenerator(mixed $result): mixed
+	{
+		if (self::hasWorkLeft($result)) {
+			throw new LogicException(
+				'The once() callback uses yield or returns a generator, whose code would never run. The ID has not '
+					. 'been recorded. Iterate over the generator inside the callback',
+			);
+		}
+		return $result;
+	}
+
+	private static function hasWorkLeft(mixed $result): bool
+	{
+		if (!$result instanceof Generator) {
+			return false;
+		}
+		try {
+			// Generator::valid() would start the generator. Reflection throws if it has finished.
+			$owner = (new ReflectionGenerator($result))->getThis();
+		} catch (ReflectionException) {
+			return false;
+		}
+		return array_filter(self::CURSORS, static fn (string $class): bool => $owner instanceof $class) === [];
+	}
+}

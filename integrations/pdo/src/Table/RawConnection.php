@@ -1,0 +1,292 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use Closure;
+use PDO;
+use PDOException;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Dialect\MySql;
+use RedisLock\Pdo\Dialect\Route;
+use RedisLock\Pdo\Dialect\Session;
+use RedisLock\Pdo\Sql\Sql;
+use Throwable;
+use WeakReference;
+
+/**
+ * Sends our own statements to the fence table. It combines them into one message where the session allows that, keeps
+ * them away from a proxy's replica, and uses a role that has access to the table. It knows nothing about claims.
+ *
+ * @internal
+ */
+final class RawConnection
+{
+	/** PostgreSQL skips such a schema without a word. */
+	public const HIDDEN_SCHEMA = 'If the table already exists, grant the role USAGE on its schema, '
+		. 'and add that schema to search_path';
+
+	public readonly string $driver;
+
+	public readonly Dialect $dialect;
+
+	/** As Sql::mayStream(). */
+	public readonly bool $mayStream;
+
+	/** @var WeakReference<PDO> weak, so that the connection closes when its owner drops it */
+	private readonly WeakReference $pdo;
+
+	private Session $session;
+
+	private ?Route $route = null;
+
+	/** The replica to which a proxy sends this connection's reads, or null if none has been seen. */
+	private ?Replica $replica = null;
+
+	/** The role that made the last claim. It is null until the job switches to another role. */
+	private ?string $role = null;
+
+	/**
+	 * Whether the schema is unchanged since $role was remembered. Checks then always use that role, because another
+	 * role may see other rows, or another table through "$user".
+	 */
+	private bool $roleFitsSchema = false;
+
+	/** @param string $howToCreate the framework's way to create the table */
+	public function __construct(PDO $pdo, private readonly string $table, private readonly string $howToCreate)
+	{
+		$this->pdo = WeakReference::create($pdo);
+		$this->driver = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME);
+		$this->dialect = Dialect::named($this->driver, Sql::validTable($table));
+		$this->mayStream = Sql::mayStream($pdo);
+	}
+
+	public static function isMissing(Throwable $problem): bool
+	{
+		return preg_match('/\[(42P01|42S02)]|no such table/', $problem->getMessage()) === 1;
+	}
+
+	public function pdo(): PDO
+	{
+		return $this->pdo->get() ?? throw new PDOException('The connection is closed');
+	}
+
+	public function uses(PDO $pdo): bool
+	{
+		return $this->pdo->get() === $pdo;
+	}
+
+	public function inTransaction(): bool
+	{
+		$pdo = $this->pdo->get();
+		return $pdo !== null && $this->dialect->inTransaction($pdo);
+	}
+
+	/** Whether a write outside a transaction commits by itself. The server's settings can turn that off. */
+	public function autocommits(): bool
+	{
+		return $this->session()->hadAutocommit || $this->dialect->autocommits($this->pdo());
+	}
+
+	public function cannotLock(): bool
+	{
+		return $this->dialect->cannotLock($this->pdo());
+	}
+
+	public function reachesSameTable(self $other): bool
+	{
+		$identity = static fn (self $one): string =>
+			implode("\n", Sql::rows($one->pdo(), $one->dialect->identity())[0]);
+		return $identity($this) === $identity($other);
+	}
+
+	public function session(): Session
+	{
+		return $this->session ??= $this->dialect->session($this->pdo());
+	}
+
+	/**
+	 * @param list<string> $statements
+	 * @return int on MySQL: the number of rows that the first has changed
+	 */
+	public function send(array $statements): int
+	{
+		// Do not batch if there is a replica. Pgpool-II sends a batch only to the primary, so a COMMIT in it would
+		// leave the replica's transaction open.
+		if ($statements !== [] && $this->session()->canBatch && $this->replica === null) {
+			return $this->run(implode('; ', $statements));
+		}
+		return array_map($this->run(...), $statements)[0] ?? 0;
+	}
+
+	/** @param list<string> $statements */
+	public function sendIfPossible(array $statements): void
+	{
+		try {
+			foreach ($statements as $statement) {
+				Sql::run($this->pdo(), $statement);
+			}
+		} catch (PDOException) {
+			// The connection or the transaction is lost, and its settings with it.
+		}
+	}
+
+	/**
+	 * Whether the open transaction has to end with PDO's commit() or rollBack(). Before PHP 8.4, PDO does not notice an
+	 * end that SQLite gets as a statement.
+	 *
+	 * @param bool $isOurs we have begun it with SQL, so a subclass that counts transactions would not end it
+	 */
+	public function endsThroughPdo(bool $isOurs): bool
+	{
+		return !$isOurs && $this->driver === 'sqlite' && $this->pdo()->inTransaction();
+	}
+
+	/**
+	 * @param list<string> $then
+	 * @param bool $isOurs as for endsThroughPdo()
+	 */
+	public function rollBack(array $then = [], bool $isOurs = false): void
+	{
+		try {
+			if ($this->endsThroughPdo($isOurs)) {
+				$this->pdo()->rollBack();
+			} else {
+				$this->send([$this->dialect::ROLLBACK, ...$then]);
+			}
+		} catch (PDOException) {
+			// The first error has ended the transaction or the connection, and is the one to report.
+			$this->sendIfPossible($then);
+		}
+	}
+
+	/** After a commit or a rollback has failed: whether the transaction is still there, and can be committed later. */
+	public function hasMissedEnd(): bool
+	{
+		try {
+			// Rule out a lost connection, on which PDO also reports a transaction.
+			if ($this->driver === 'pgsql') {
+				return $this->inTransaction()
+					&& $this->pdo()->getAttribute(PDO::ATTR_CONNECTION_STATUS) !== 'Bad connection.';
+			}
+			if ($this->driver === 'mysql') {
+				// @: with PDO::ERRMODE_WARNING it would warn.
+				@$this->run('DO 0');
+				// Ignore a transaction without autocommit, where our own read after a rejection begins the next one.
+				return $this->pdo()->inTransaction() && $this->dialect->autocommits($this->pdo());
+			}
+			return $this->inTransaction();
+		} catch (PDOException $problem) {
+			return ($problem->errorInfo[1] ?? null) === MySql::RESULT_IS_OPEN;
+		}
+	}
+
+	public function missingOr(Throwable $problem): Throwable
+	{
+		$hint = $this->driver === 'pgsql' ? '. ' . self::HIDDEN_SCHEMA : '';
+		return $problem instanceof PDOException && self::isMissing($problem)
+			? new CannotFenceException("The table $this->table is missing: $this->howToCreate$hint", 0, $problem)
+			: $problem;
+	}
+
+	/** Returns the route. Unless hasRoute() is true, this asks the server and must be called outside a transaction. */
+	public function route(): Route
+	{
+		if ($this->route === null) {
+			// Set up the session first, because a proxy may keep it on the primary after its first batch.
+			$this->session();
+			$this->route = $this->dialect->route($this->pdo());
+			$this->replica ??= $this->route->readsReplica ? new Replica($this->pdo(), $this->dialect) : null;
+		}
+		return $this->route;
+	}
+
+	public function hasRoute(): bool
+	{
+		return $this->route !== null;
+	}
+
+	public function hasReplica(): bool
+	{
+		return $this->replica !== null;
+	}
+
+	/** Waits until this connection's reads see a claim that has just been committed. */
+	public function awaitReplica(string $resource, int $fence): void
+	{
+		$this->route();
+		$this->replica?->await($this->pdo(), $resource, $fence);
+	}
+
+	/** Called after a schema switch, after which the table's name may refer to another table. */
+	public function schemaChanged(): void
+	{
+		$this->route = null;
+		$this->roleFitsSchema = false;
+	}
+
+	/** Remembers the current role before the job switches to one that may have no access to the table. */
+	public function rememberRole(): void
+	{
+		if ($this->role === null) {
+			$this->role = $this->dialect->role($this->pdo());
+			$this->roleFitsSchema = true;
+		}
+	}
+
+	public function forgetRole(): void
+	{
+		$this->role = null;
+		$this->roleFitsSchema = false;
+	}
+
+	public function hasLeftRole(): bool
+	{
+		return $this->role !== null;
+	}
+
+	/**
+	 * @template T
+	 * @param Closure(): T $work uses the table. Outside a transaction it only reads
+	 * @param bool $isCheck $work looks for a claim, so it needs the table that has the claim. An ID is stored in the
+	 *        table that the current role sees
+	 * @param bool $mayHaveOtherRole switch the role even if we have seen no change of it
+	 * @return T
+	 */
+	public function withRights(Closure $work, bool $isCheck = false, bool $mayHaveOtherRole = false): mixed
+	{
+		[$before, $after] = $this->role !== null || $mayHaveOtherRole ? $this->switchOfRole($isCheck) : [[], []];
+		if ($before !== [] && !$this->inTransaction()) {
+			$before = ['BEGIN', ...$before];
+			$after = ['ROLLBACK'];
+		}
+		try {
+			$this->send($before);
+			return $work();
+		} finally {
+			$this->sendIfPossible($after);
+		}
+	}
+
+	/**
+	 * @param bool $isCheck as for withRights()
+	 * @return array{list<string>, list<string>} the statements that switch to a role with access to the table, and
+	 *        those that switch back
+	 */
+	public function switchOfRole(bool $isCheck): array
+	{
+		return $this->dialect->aroundCheck($this->role, always: $isCheck && $this->roleFitsSchema);
+	}
+
+	/**
+	 * As Sql::run(), but without the PDO object as an argument. The trace of a failed commit would otherwise keep the
+	 * session open after the application has disconnected.
+	 */
+	private function run(string $sql): int
+	{
+		$pdo = $this->pdo();
+		$rows = $pdo->exec($sql);
+		return $rows === false ? throw Sql::error($pdo->errorInfo()) : $rows;
+	}
+}

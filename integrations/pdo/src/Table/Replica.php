@@ -1,0 +1,50 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use PDO;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Sql\Sql;
+
+/**
+ * The replica to which a proxy sends a connection's reads. It applies commits in order, so once it has a holder's
+ * claim, it also has everything that the earlier holders wrote.
+ *
+ * @internal
+ */
+final class Replica
+{
+	public const CHANGES = 'Pgpool-II chooses a server for each read (statement_level_load_balance), so a lock holder '
+		. 'can read old data';
+
+	public const REMEDY = 'connect your lock holders directly to the primary '
+		. 'database. See docs/fenced-writes.md#clusters-and-proxies';
+
+	private const WAIT_SECONDS = 5;
+
+	private readonly bool $changes;
+
+	public function __construct(PDO $pdo, private readonly Dialect $dialect)
+	{
+		$this->changes = $dialect->isOnInProxy($pdo, 'statement_level_load_balance');
+	}
+
+	/** @throws CannotFenceException if reads would not see the claim */
+	public function await(PDO $pdo, string $resource, int $fence): void
+	{
+		if ($this->changes) {
+			throw new CannotFenceException(self::CHANGES . ': ' . self::REMEDY);
+		}
+		$query = $this->dialect->select($resource, lock: false);
+		$deadline = hrtime(true) + self::WAIT_SECONDS * 1e9;
+		for ($pause = 1000; (int) (Sql::rows($pdo, $query)[0][0] ?? 0) < $fence; $pause = min(2 * $pause, 50_000)) {
+			if (hrtime(true) > $deadline) {
+				throw new CannotFenceException('A proxy sends reads to a replica that is more than '
+					. self::WAIT_SECONDS . ' s behind, so the lock holder would read old data: ' . self::REMEDY);
+			}
+			usleep($pause);
+		}
+	}
+}

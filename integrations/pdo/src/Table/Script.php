@@ -1,0 +1,120 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use RedisLock\Pdo\Sql\Sql;
+use RedisLock\Pdo\Sql\Statement;
+
+/**
+ * A text with several statements. Most are wrapped in a transaction like any other write. This class recognizes those
+ * that a transaction would change, and finds the place for the check in those that commit by themselves.
+ *
+ * @internal
+ */
+final class Script
+{
+	/** What MySQL refuses to set inside a transaction. A name with a single @ is a variable of the application's. */
+	private const MYSQL_SETTINGS = <<<'REGEX'
+		~ ^set \s+ transaction \b
+		| ^set \b .* (?: (?<![^@]@) \b (?:sql_log_bin | binlog_format | gtid_\w+ | wsrep_on | skip_replication)
+			| @@(?:tx|transaction)_(?:isolation|read_only) ) \s* :?= ~xs
+		REGEX;
+
+	/** The same for MariaDB's SET STATEMENT, which is not among the keywords of its statement. */
+	private const MARIADB_SETTINGS = '(?i: \bstatement \s [\w\s.,=]*? \b'
+		. '(?: sql_log_bin | binlog_format | gtid_\w+ | wsrep_on | skip_replication ) \s*= )';
+
+	/**
+	 * After these, the check could reject the holder. It cannot lock its row in a READ ONLY transaction or as another
+	 * user, a full rollback may undo the claim, and the reset of a whole schema takes the fence table away.
+	 */
+	private const FORBIDS_CHECK = <<<'REGEX'
+		~ ^(?:begin|start|set) \b .* (?: read[\s_]+only \b (?!\s*(?:=|to)\s*(?:off|false)) | \bauthorization\b )
+		| ^(?:rollback|abort) \b (?!.*\bto\b)
+		| ^(?:drop|alter) \s+ (?:schema|database|owned) \b ~xs
+		REGEX;
+
+	public function __construct(private readonly Statement $statement, private readonly RawConnection $raw)
+	{
+	}
+
+	/** Whether it changes a setting that a transaction would refuse to change, or would silently leave as it is. */
+	public function needsAutocommit(): bool
+	{
+		return match ($this->raw->driver) {
+			'mysql' => $this->statement->matches(self::MYSQL_SETTINGS)
+				|| $this->statement->text->has(self::MARIADB_SETTINGS),
+			'sqlite' => $this->statement->matches('/^pragma\b.*\b(synchronous\s*[=(]|wal_checkpoint\b)/s')
+				|| $this->changesPragma('foreign_keys')
+				|| $this->changesPragma('journal_mode'),
+			default => false,
+		};
+	}
+
+	/**
+	 * Returns the offset of the COMMIT before which the check belongs, or null if the check has no safe place.
+	 *
+	 * @param string $table the name of the fence table, which a dump may restore
+	 */
+	public function placeOfCheck(string $table): ?int
+	{
+		$script = $this->statement;
+		if (!$script->mayCommit() || $script->matches(self::FORBIDS_CHECK)) {
+			return null;
+		}
+		// Never risk putting the check into a literal.
+		if ($script->isAmbiguous) {
+			return null;
+		}
+		// On PostgreSQL, the check can return to the previous schema for a moment.
+		$isHindered = $script->hindersCheck() && !($this->raw->driver === 'pgsql' && $script->changesSchema());
+		return $isHindered || $this->mayUse($table) ? null : $this->lastCommit();
+	}
+
+	/** Whether it has more than ordinary writes. A function or a DO block can switch the schema without our seeing it. */
+	public function maySwitchSchema(): bool
+	{
+		return $this->statement->changesSchema()
+			|| $this->statement->matches('/^(?!(begin|start|commit|end|insert|update|delete)\b)/');
+	}
+
+	private function mayUse(string $table): bool
+	{
+		// SQLite takes a literal for a name where it expects one.
+		$quote = $this->raw->driver === 'sqlite'
+			? '["`[] | (?: (?<!distinct\s) from | into | update | table | exists | \bto | \. ) \s*+ \''
+			: '["`]';
+		return stripos($this->statement->text->sql, $table) !== false
+			&& $this->statement->runs("(?: $quote )? " . preg_quote($table, '~'));
+	}
+
+	/** Many scripts set the value that the connection has already. Those can keep their transaction. */
+	private function changesPragma(string $name): bool
+	{
+		$sets = "/^pragma\\b.*\\b$name\\s*[=(]\\s*+";
+		if (!$this->statement->matches("$sets/s")) {
+			return false;
+		}
+		$value = (string) Sql::rows($this->raw->pdo(), "PRAGMA $name")[0][0];
+		$same = ['0' => 'off|0|false|no', '1' => 'on|1|true|yes'][$value] ?? $value;
+		return $this->statement->matches("$sets(?!($same)\\b)/s");
+	}
+
+	/** Skips a COMMIT in the body of a procedure, which an END follows. The check must never be stored there. */
+	private function lastCommit(): ?int
+	{
+		// END also means COMMIT, unless it may close the body of a trigger or a function.
+		$mayHaveBody = $this->raw->driver === 'mysql' || $this->statement->matches('/.\bbegin\b/s');
+		$commit = $mayHaveBody ? '/^commit\b(?!\s+prepared)/' : '/^(commit|end)\b(?!\s+prepared)/';
+		$place = null;
+		foreach ($this->statement->text->statements() as $offset => $keywords) {
+			if (preg_match($commit, $keywords) === 1) {
+				$place = $offset;
+			} elseif (preg_match('/\bend\b/', $keywords) !== 0) {
+				$place = null;
+			}
+		}
+		return $place;
+	}
+}

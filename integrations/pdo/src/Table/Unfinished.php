@@ -1,0 +1,43 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use RedisLock\Pdo\Writes\UnfinishedException;
+
+/**
+ * The flag of an ID that was committed although its work may be unfinished. This is stored data. It replaces the nonce
+ * in the "checks" column, which version 1.3 does not read when it skips an ID. The value -4 is taken by RecordedId.
+ *
+ * @internal
+ */
+enum Unfinished: int
+{
+	case Released = -1;
+	case Failed = -2;
+	case AfterCommit = -3;
+
+	/** Returns the exception for a later attempt that has skipped the ID. */
+	public function exception(string $id): UnfinishedException
+	{
+		return UnfinishedException::of($id, $this->cause());
+	}
+
+	public function cause(): string
+	{
+		$rollBack = 'That call does not roll back the transaction, so the ID was recorded. '
+			. 'Make the call outside of once(), or throw an exception to roll back';
+		return match ($this) {
+			self::Released => "an earlier attempt called release() in the callback. $rollBack",
+			self::Failed => 'an earlier attempt has failed in one of three ways, which its log shows. '
+				. "(1) It called fail() in the callback. $rollBack. "
+				. '(2) Laravel turned an exception in the callback into a response. To roll such a request back, end '
+				. 'the callback with abort_unless($response->isSuccessful(), $response). '
+				. '(3) It was rolled back after a write on another connection. Give such a write its own once() there, '
+				. 'or wrap it in Unfenced::run() if it is safe to repeat',
+			self::AfterCommit => 'an earlier attempt committed, and then its after-commit work threw an exception. A '
+				. 'retry does not repeat that work. Dispatch follow-up jobs after once(), '
+				. 'whether it runs the callback or skips it',
+		};
+	}
+}

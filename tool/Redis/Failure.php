@@ -1,0 +1,36 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Tool\Redis;
+
+use RedisLock\Tool\Support\ExitCode;
+
+/** Turns a failure of Redis into a message and an exit status. */
+final class Failure
+{
+	public static function message(\Throwable $problem): string
+	{
+		$message = $problem->getMessage();
+		if ($problem instanceof \RedisLock\QuorumException) {
+			foreach ($problem->errors as $address => $error) {
+				$message .= "\n  $address: " . $error->getMessage();
+			}
+		}
+		return self::exitCode($problem) === ExitCode::RIGHTS
+			? "$message\nRun `redislock doctor` to check the Redis user's credentials and permissions."
+			: $message;
+	}
+
+	public static function exitCode(\Throwable $problem): int
+	{
+		if ($problem instanceof \RedisLock\ServerException) {
+			$problem = new RespError("$problem->redisCode {$problem->getMessage()}");
+		}
+		return match (true) {
+			$problem instanceof \RedisLock\UncertainException => ExitCode::UNCERTAIN,
+			$problem instanceof RespError && $problem->isAboutRights() => ExitCode::RIGHTS,
+			default => ExitCode::UNAVAILABLE,
+		};
+	}
+}
