@@ -20,18 +20,16 @@ if ($argv[1] === 'manifest') {
 
 $loader = require 'vendor/autoload.php';
 same(true, $loader->isClassMapAuthoritative(), 'only the class map counts');
-foreach (glob("$integrations/worker/src/*.php") as $file) {
-	check(class_exists('RedisLock\Worker\\' . basename($file, '.php')), "$file is loaded");
+$source = "$integrations/common/src/";
+foreach (glob("$source*/*.php") as $file) {
+	check(class_exists('RedisLock\Common\\' . strtr(substr($file, strlen($source), -4), '/', '\\')), "$file is loaded");
 }
-// The application gets one copy of the shared classes, which may change with each version.
-[$major, $minor, $patch] = explode('.', phpversion('redislock'));
-$others = "<$major.$minor.$patch || >=$major." . ($minor + 1);
-same($others, $manifest('laravel')['conflict']['redislock/symfony'], 'the conflict of redislock/laravel');
-same($others, $manifest('symfony')['conflict']['redislock/laravel'], 'the conflict of redislock/symfony');
-// They call internal classes of redislock/pdo, which a minor version may change, and to which a patch version may add.
-foreach (['laravel', 'symfony'] as $name) {
-	$required = $manifest($name)['require']['redislock/pdo'];
-	same("~$major.$minor.$patch", $required, "the redislock/pdo of redislock/$name");
+// The packages call each other's internal classes, which may change with each version.
+foreach (['laravel' => ['common', 'pdo'], 'symfony' => ['common', 'pdo'], 'common' => ['pdo']] as $name => $needed) {
+	foreach ($needed as $other) {
+		$required = $manifest($name)['require']["redislock/$other"];
+		same(phpversion('redislock'), $required, "the redislock/$other of redislock/$name");
+	}
 }
 done();
 exit(Checks::$failed === 0 ? 0 : 1);
