@@ -70,15 +70,12 @@ final class Context
 	/** The longest time that a command may take on any of the servers, in seconds; at most $most. A call takes twice that. */
 	public function timeout(float $most): float
 	{
-		return class_exists(Internal::class) ? Internal::limitTimeout($this->client(), $most) : OldExtension::timeout($this->dsns(), $most);
+		return Internal::limitTimeout($this->client(), $most);
 	}
 
 	/** @param float|null $timeout the longest time for one command, whatever the DSNs say; null: as they and php.ini say */
 	public function client(?float $timeout = null): Client
 	{
-		if ($timeout !== null && !class_exists(Internal::class)) {
-			return OldExtension::client($this->dsns(), $this->prefix, $timeout);
-		}
 		$client = new Client($this->dsns(), $this->prefix);
 		$timeout === null || Internal::limitTimeout($client, $timeout);
 		return $client;

@@ -4,7 +4,6 @@ declare(strict_types=1);
 namespace RedisLock\Tool\Run;
 
 use RedisLock\Client;
-use RedisLock\LockProvider;
 use RedisLock\Tool\Redis\Failure;
 use RedisLock\Tool\Support\Stop;
 use RedisLock\Tool\Support\Text;
@@ -148,17 +147,14 @@ final class Lease
 	{
 		// The lock lasts for one more TTL after --max-time. The margin is subtracted because the extension adds it.
 		$renewFor = min(\RedisLock::MAX_TTL, $this->ttl + max(0.0, $maxTime - $this->margin()));
-		$label = interface_exists(LockProvider::class, false) ? ['label' => $this->label] : [];
-		return $this->client->lock($this->name, $this->ttl, true, $renewFor, ...$label);
+		return $this->client->lock($this->name, $this->ttl, true, $renewFor, $this->label);
 	}
 
 	/** Reports a loss with the extension's message, which includes the error of the last renewal. */
 	private function explainLoss(): void
 	{
 		try {
-			if (interface_exists(\RedisLock\GuardedMutex::class, false)) {
-				$this->lock->assertHeld();
-			}
+			$this->lock->assertHeld();
 		} catch (\RedisLock\LostException $loss) {
 			($this->say)('not-renewed', $loss->getMessage());
 		}

@@ -36,7 +36,8 @@ final class ExitCode
 			self::OS => 'an operating system call failed, such as starting a process or writing the output',
 			self::UNCERTAIN => 'a command was sent to Redis, but it is not known whether it took effect',
 			self::RIGHTS => 'Redis rejected the credentials, or the user lacks a permission',
-			self::CONFIG => 'the redislock extension or another required PHP feature is missing',
+			self::CONFIG => 'the redislock extension is missing or has another major version, or a required PHP feature '
+				. 'is missing',
 		];
 	}
 }

@@ -15,17 +15,6 @@ $ran = $run('1');
 check($ran['status'] === 0 && preg_match('/no_such_extension.*\ndata$/s', $ran['out']) === 1, 'on stdout', ran: $ran);
 $ran = $run('stderr');
 same([0, "data\n"], [$ran['status'], $ran['out']], 'on stderr');
-
-// On extension 1.0.0, the CLI starts the copy that was installed with it, and that PHP must not repeat the warnings.
-$server = RedisServer::start();
-file_put_contents("$server->dir/redislock", '<?php /* RedisLock\Tool */ echo ini_get("display_errors");');
-$delegate = 'require $argv[1]; exit(RedisLock\Tool\OldExtension::delegate(["ls"]));';
-$words = array_map(escapeshellarg(...), ['-r', $delegate, tool_classes() . '/OldExtension.php']);
-putenv("REDISLOCK_TOOL_PATH=$server->dir");
-putenv("PHPRC=$server->dir");
-putenv('PHP_INI_SCAN_DIR=');
-file_put_contents("$server->dir/php.ini", 'display_errors=1');
-same('0', exec(php_command() . ' ' . implode(' ', $words)), 'a second PHP shows none');
 done();
 --EXPECT--
-3 checks passed
+2 checks passed
