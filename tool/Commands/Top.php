@@ -50,8 +50,9 @@ final class Top extends Command
 			which it was held. HANDS/S is how many times per second it changed hands; a leading > means that it
 			changes faster than it is sampled.
 
-			The waiters and handoffs in the header are the server's own counts of blocked clients and RPUSH
-			commands, so they include other applications.
+			WAITING is as in ls, so it does not count jobs that have gone back to a framework's queue. In the
+			header, "blocked" and "handoffs" are the server's own counts of blocked clients and RPUSH commands,
+			so they include other applications.
 			TEXT;
 	}
 

@@ -47,12 +47,6 @@ final class HolderDetails
 		return new self($parts[3], (int) $parts[2], (int) $parts[1] / 1e6, $parts[4]);
 	}
 
-	/** Whether the label is one of a Laravel job or a Symfony message, which have a class name or a UUID. */
-	public function isJob(): bool
-	{
-		return preg_match('/^\w+(\\\\\w+)+( |$)| [\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/', $this->label) === 1;
-	}
-
 	/** Returns the details in one line, for a column of a table. */
 	public function summary(): string
 	{

@@ -12,7 +12,7 @@ final class LockState
 	 * @param string|null $token of the holder; on a quorum of a majority
 	 * @param float|null $remaining seconds of lease, INF without end; null: not held
 	 * @param int|null $fence the last one handed out
-	 * @param bool $waiters somebody waits
+	 * @param bool $waiters a process has announced that it waits
 	 * @param bool $reserved nobody holds it, but the first waiter is about to
 	 * @param int|null $nodes on a quorum: how many nodes hold it for this holder
 	 * @param int|null $permits of a shared lock or a semaphore: how many are in use. The token is of nobody then
@@ -56,6 +56,12 @@ final class LockState
 	{
 		$holders = array_map(fn (HolderDetails $details): string => $details->summary(), $this->details);
 		return rtrim(($this->isMinHold() ? '(finished) ' : '') . implode('; ', $holders));
+	}
+
+	/** For the column WAITING. */
+	public function waiting(): string
+	{
+		return Text::waiting($this->waiters, $this->nodes !== null);
 	}
 
 	public function word(): string

@@ -99,4 +99,17 @@ final class Text
 			? ['name' => $name]
 			: ['name' => self::printable($name), 'name_base64' => base64_encode($name)];
 	}
+
+	/**
+	 * Says whether anybody waits for a lock. It is never a plain "no", because a job that has gone back to its queue
+	 * leaves no trace beside the lock. Nor does a waiter on a quorum, which polls.
+	 */
+	public static function waiting(bool $announced, bool $onQuorum): string
+	{
+		return match (true) {
+			$announced => 'yes',
+			$onQuorum => 'unknown',
+			default => 'no process',
+		};
+	}
 }

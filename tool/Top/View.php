@@ -54,11 +54,8 @@ final class View
 		$waited = count(array_filter($rows, fn (Row $row) => $row->state->waiters));
 		$lines = [
 			$paint('redislock top', 'bold') . '  ' . date('H:i:s') . '  prefix ' . Text::printable($this->prefix) . "  every {$interval} s",
-			'locks    ' . $paint("$held held", 'green') . ', ' . $paint(
-				"$waited with waiters",
-				$waited > 0 ? 'yellow' : 'dim',
-			)
-				. '    waiters ' . $paint($number($sum('blocked')), ($sum('blocked') ?? 0) > 0 ? 'yellow' : 'dim')
+			'locks    ' . $paint("$held held", 'green') . ($waited > 0 ? ', ' . $paint("$waited with waiters", 'yellow') : '')
+				. '    blocked ' . $paint($number($sum('blocked')), ($sum('blocked') ?? 0) > 0 ? 'yellow' : 'dim')
 				. '    handoffs ' . $paint($number($sum('handOvers'), '/s'), 'cyan') . '    scripts '
 				. $number($sum('scripts'), '/s') . '    commands ' . $number($sum('commands'), '/s'),
 		];
@@ -112,7 +109,7 @@ final class View
 		];
 		$cells = array_map(fn (Row $row) => [
 			$row->state->word(), ...($this->quorum ? [(string) $row->state->nodes] : []), $row->state->owner() ?? '-', Text::duration($row->state->remaining),
-			(string) ($row->state->fence ?? '-'), ...$row->rates(), ...[$row->state->waiters ? 'yes' : 'no'],
+			(string) ($row->state->fence ?? '-'), ...$row->rates(), $row->state->waiting(),
 		], $rows);
 		$widths = [];
 		foreach ($titles as $i => $title) {

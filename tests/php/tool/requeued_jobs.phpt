@@ -1,5 +1,5 @@
 --TEST--
-inspect says that requeued jobs are not counted if a job holds the lock
+The CLI never says that nobody waits, because it sees neither requeued jobs nor the waiters on a quorum
 --EXTENSIONS--
 redislock
 --SKIPIF--
@@ -9,27 +9,38 @@ require __DIR__ . '/skipif.inc';
 <?php
 require __DIR__ . '/tool.inc';
 
-$uuid = '0b0e4f3c-7a52-4c0e-9d0b-2f6f1f0c9a11';
-$labels = [
-	"App\\Jobs\\Bill [wakes 1a2b3c4d] $uuid" => true,
-	"Closure (console.php:12) $uuid" => true,
-	'App\\Message\\Bill 17' => true,
-	'App\\Message\\Bill' => true,
-	'nightly report' => false,
-];
-$client = client(timeout: 20.0, connectTimeout: 20.0);
-foreach ($labels as $label => $isJob) {
-	$locks = [
-		'lock' => $client->lock('lock', 600.0, label: $label),
-		'permit' => $client->semaphore('permit', 2, 600.0, label: $label),
+/** @return list<string> what inspect, ls and top say about the waiters of the lock "job" */
+function waiting(array $environment = []): array
+{
+	$find = function (string $pattern, array $words) use ($environment): string {
+		$out = tool($words, $environment)['out'];
+		return preg_match($pattern, $out, $found) === 1 ? $found[1] : $out;
+	};
+	$cell = '/^job .*  (yes|no process|unknown|no)\b/m';
+	return [
+		$find('/^waiting +(.*) \(jobs that .* queue are not counted\)$/m', ['inspect', 'job']),
+		$find($cell, ['ls', 'job']),
+		$find($cell, ['top', '--count', '1', '-i', '0.2', 'job']),
 	];
-	foreach ($locks as $name => $lock) {
-		$lock->acquire();
-		same($isJob, str_contains(tool(['inspect', $name])['out'], 'are not counted'), "$name of $label");
-		$lock->release();
-	}
 }
-same(false, str_contains(tool(['inspect', 'lock'])['out'], 'are not counted'), 'a free lock');
+
+$server = RedisServer::start();
+$environment = ['REDISLOCK_SERVERS' => $server->dsn(), 'REDISLOCK_PREFIX' => 'shop:'];
+$client = $server->client('shop:');
+$lock = $client->lock('job', 600.0);
+$lock->acquire();
+same(array_fill(0, 3, 'no process'), waiting($environment), 'without a waiter');
+$waiter = new Worker('(new RedisLock\Client($argument, "shop:"))->lock("job")->acquire(600.0);', $server->dsn());
+wait_until(fn () => $client->inspect('job')['waiters'], 'it waits');
+same(array_fill(0, 3, 'yes'), waiting($environment), 'with a waiter');
+
+$nodes = [RedisServer::start(), RedisServer::start(), RedisServer::start()];
+$environment['REDISLOCK_SERVERS'] = implode(',', array_map(fn (RedisServer $node) => $node->dsn(), $nodes));
+$quorum = new RedisLock\Client($environment['REDISLOCK_SERVERS'], 'shop:', 20.0, 20.0);
+$quorum->initializeQuorum();
+$held = $quorum->lock('job', 120.0);
+$held->acquire(20.0);
+same(array_fill(0, 3, 'unknown'), waiting($environment), 'on a quorum');
 done();
 --EXPECT--
-11 checks passed
+3 checks passed
