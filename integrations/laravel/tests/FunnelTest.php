@@ -38,7 +38,7 @@ final class FunnelTest extends ApplicationTestCase
 			fn ($cache) => fn ($work) => $cache->funnel('api')->limit(1)->block(0)->then($work, fn () => 'full'),
 			['store' => Cache::store(), 'memo' => Cache::memo(), 'tags' => Cache::tags('x'), 'failover' => Cache::store('failover'), 'both' => Cache::memo('failover'), 'stock' => Cache::store('stock')],
 		);
-		// A job takes the permit alone, as the funnel of 1.0.0 does.
+		// A job takes the permit alone.
 		$ways['job'] = function ($work) {
 			try {
 				return (new Fenced('api'))->atMost(1)->handle(new FencedJob('a'), $work);

@@ -7,6 +7,7 @@ use Illuminate\Events\CallQueuedListener;
 use LogicException;
 use RedisLock\Common\Retry\Cause;
 use RedisLock\Common\Retry\Retry;
+use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Config\Extension;
 use RedisLock\Laravel\Config\Settings;
@@ -111,7 +112,7 @@ final class Fences
 		try {
 			$inTime = $lock->isHeld();
 			// Only the lock knows whether its lease expired or a renewal found it gone.
-			$reason = !$inTime && !$told && (Extension::renews() || $worked < $lease) ? Cause::ofLoss($lock) : null;
+			$reason = !$inTime && !$told && (Capabilities::renews() || $worked < $lease) ? Cause::ofLoss($lock) : null;
 			if ($lock instanceof LocalFence && $worked < $lease) {
 				$reason = 'it was released by force, or a test has let it expire';
 			}
@@ -246,15 +247,12 @@ final class Fences
 	private static function whyExpired(float $worked, float $lease, string $work): string
 	{
 		$facts = sprintf('the %s ran for %.1f s, but the lock had a TTL of %s s', $work, $worked, $lease);
-		if (Extension::renews()) {
+		if (Capabilities::renews()) {
 			return "$facts and could not be renewed. Set a longer TTL with expireAfter() to survive longer outages";
 		}
-		$cause = extension_loaded('redislock')
-			? 'the setting redislock.login is used with version 1.0.0 of the extension'
-			: 'the redislock extension is not loaded';
 		$remedy = $work === 'job'
 			? 'If you omit expireAfter() and the job has a timeout, the lock lasts until that timeout'
 			: 'Set a longer TTL with expireAfter()';
-		return "$facts and was not renewed automatically, because $cause. $remedy";
+		return "$facts and was not renewed automatically, because the redislock extension is not loaded. $remedy";
 	}
 }

@@ -5,7 +5,11 @@ namespace RedisLock\Laravel\Cache;
 
 use Illuminate\Cache\Limiters\ConcurrencyLimiterBuilder;
 
-/** What Cache::funnel() returns: at most so many at a time, and the others wait in a queue. */
+/**
+ * What Cache::funnel() returns: at most so many at a time, and the others wait in a queue.
+ *
+ * @internal
+ */
 final class Funnel extends ConcurrencyLimiterBuilder
 {
 	protected function createLimiter(): FunnelLimiter

@@ -18,7 +18,7 @@ use ValueError;
 /**
  * Admits callers to a funnel. Each takes two things:
  *
- * - a permit of a semaphore, which orders the waiters and is what Fenced::atMost() and version 1.0.0 count;
+ * - a permit of a semaphore, which orders the waiters and is what Fenced::atMost() counts;
  * - one of Laravel's numbered slot locks, which is what workers on Laravel's own driver count.
  *
  * @internal

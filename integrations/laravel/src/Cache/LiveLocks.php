@@ -10,6 +10,8 @@ use WeakMap;
 /**
  * Knows the locks of this process. Some can be given back only by their object: those of the middleware WithoutOverlapping, and
  * those without an end. When a job has run too long, its worker kills itself, and no `finally` is run.
+ *
+ * @internal
  */
 final class LiveLocks
 {

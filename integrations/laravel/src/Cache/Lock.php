@@ -18,7 +18,6 @@ use Illuminate\Session\Middleware\StartSession;
 use InvalidArgumentException;
 use RedisLock\Common\Retry\Cause;
 use RedisLock\Common\Retry\Retry;
-use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\FailureException;
@@ -327,7 +326,7 @@ final class Lock extends BaseLock
 		return $this->name === $name && $this->taken && $this->mutex->isHeld();
 	}
 
-	/** Nobody else knows the owner, so nobody but this object can ever give the lock back. */
+	/** @internal Nobody else knows the owner, so nobody but this object can ever give the lock back. */
 	public function isPrivate(): bool
 	{
 		return $this->chosen === null && $this->taken;
@@ -435,7 +434,7 @@ final class Lock extends BaseLock
 			if ($fence !== null || !$mayHaveRun || $this->chosen === null || $mutex !== $this->mutex) {
 				return $fence;
 			}
-			$isOurs = $this->nonce === null || (Capabilities::inspect($this->context->client, $this->name)['details']['label'] ?? null) === $this->nonce;
+			$isOurs = $this->nonce === null || ($this->context->client->inspect($this->name, details: true)['details']['label'] ?? null) === $this->nonce;
 			return $isOurs ? $mutex->attach($this->chosen) : null;
 		};
 	}
@@ -580,12 +579,12 @@ final class Lock extends BaseLock
 		try {
 			$client = $this->isSession ? $this->context->connection->client($this->context->cachePrefix, false) : $this->context->client;
 			if ($lease === null && $this->taskLease !== null && ($renewal = $this->renewal()) !== null) {
-				return $client->lock($this->name, $renewal['lease'], $isScoped, $renewal['renewFor'], ...Capabilities::label($this->context->client, $this->label));
+				return $client->lock($this->name, $renewal['lease'], $isScoped, $renewal['renewFor'], $this->label);
 			}
 			$lease ??= min($this->lease($this->seconds), Extension::MAX_TTL);
 			// A task can outlive this process, so its lock only names a holder while that holder renews it.
 			$label = $this->nonce ?? ($this->taskLease === null ? $this->label : null);
-			$details = $label === null ? [] : Capabilities::label($this->context->client, $label);
+			$details = $label === null ? [] : ['label' => $label];
 			return $client->lock($this->name, $lease, $isScoped, ...$details);
 		} catch (ValueError $problem) {
 			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);

@@ -13,15 +13,18 @@ use Illuminate\Contracts\Foundation\Application;
 use Illuminate\Contracts\Redis\Factory as RedisFactory;
 use InvalidArgumentException;
 use LogicException;
-use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
+use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Unique\UniqueJobs;
-use RedisLock\Mutex;
 
-/** Makes and finds the cache stores whose driver is "redislock". */
+/**
+ * Makes and finds the cache stores whose driver is "redislock".
+ *
+ * @internal
+ */
 final class LockStores
 {
 	public function __construct(private readonly Application $app)
@@ -63,18 +66,10 @@ final class LockStores
 	}
 
 	/**
-	 * @param string|null $name a cache store, as in get()
-	 * @param int|null $limit how many may hold it at the same time; null: a lock
-	 */
-	public function fenced(?string $name, string $lock, float $lease, float $renewFor = 0.0, ?int $limit = null, ?string $label = null): Mutex|LocalFence
-	{
-		return $this->lockAndStore($this->find($name), $name, $lock, $lease, $renewFor, $limit, $label)[0];
-	}
-
-	/**
 	 * @internal
 	 * @param CacheStore $store the result of find($name)
-	 * @return array{Mutex, Store}|array{LocalFence, null}
+	 * @param int|null $limit how many may hold it at the same time; null: a lock
+	 * @return array{GuardedMutex, Store}|array{LocalFence, null}
 	 */
 	public function lockAndStore(CacheStore $store, ?string $name, string $lock, float $lease, float $renewFor, ?int $limit, ?string $label): array
 	{
@@ -86,7 +81,7 @@ final class LockStores
 		}
 		$client = $store->client();
 		$mutex = $limit === null
-			? $client->lock($lock, $lease, ...Capabilities::label($client, $label), renewFor: $renewFor)
+			? $client->lock($lock, $lease, renewFor: $renewFor, label: $label)
 			: $store->semaphore($lock, $limit, $lease, $renewFor, $label);
 		return [$mutex, $store];
 	}

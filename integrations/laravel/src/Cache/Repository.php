@@ -8,7 +8,11 @@ use UnitEnum;
 
 use function Illuminate\Support\enum_value;
 
-/** Laravel's own, but Cache::funnel() is first come, first served. Laravel 11 has none. */
+/**
+ * Laravel's own, but Cache::funnel() is first come, first served. Laravel 11 has none.
+ *
+ * @internal
+ */
 final class Repository extends BaseRepository
 {
 	/** @param UnitEnum|string $name */

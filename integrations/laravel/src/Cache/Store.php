@@ -10,7 +10,6 @@ use Illuminate\Cache\RedisStore;
 use Illuminate\Console\Scheduling\CacheSchedulingMutex;
 use RedisLock\Client;
 use RedisLock\Common\Retry\Retry;
-use RedisLock\Common\Support\Capabilities;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Config\Settings;
@@ -22,7 +21,11 @@ use RedisLock\Semaphore;
 
 use function str_starts_with;
 
-/** Laravel's Redis cache store, with the locks of the extension. */
+/**
+ * Laravel's Redis cache store, with the locks of the extension.
+ *
+ * @internal
+ */
 final class Store extends RedisStore
 {
 	/** Enough stack frames to see through memo() and failover stores, also when one wraps the other. */
@@ -169,7 +172,7 @@ final class Store extends RedisStore
 	public function semaphore(string $name, int $limit, float $lease, float $renewFor = 0.0, ?string $label = null): Semaphore
 	{
 		[$client, $name] = $this->locate("$name:semaphore", false);
-		return $client->semaphore($name, $limit, $lease == 0 ? $this->foreverLease() : $lease, ...Capabilities::label($client, $label), renewFor: $renewFor);
+		return $client->semaphore($name, $limit, $lease == 0 ? $this->foreverLease() : $lease, renewFor: $renewFor, label: $label);
 	}
 
 	/** @internal One of the numbered locks of Laravel's funnel. It is released if the process exits. */

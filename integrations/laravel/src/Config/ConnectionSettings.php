@@ -7,7 +7,11 @@ use DomainException;
 use Illuminate\Support\Arr;
 use InvalidArgumentException;
 
-/** Reads a connection of `redis` in config/database.php as Laravel's connectors do. */
+/**
+ * Reads a connection of `redis` in config/database.php as Laravel's connectors do.
+ *
+ * @internal
+ */
 final class ConnectionSettings
 {
 	/**

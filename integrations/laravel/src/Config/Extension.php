@@ -28,12 +28,6 @@ final class Extension
 	/** The most permits of a semaphore. */
 	public const MAX_PERMITS = 1000;
 
-	/** Whether a lease can renew itself: redislock/polyfill would make it as long as all the renewals together. */
-	public static function renews(): bool
-	{
-		return Capabilities::renews(withLogin: true) || (Capabilities::renews() && config('redislock.login') === null);
-	}
-
 	/** @throws RuntimeException if this PHP has not loaded the extension */
 	public static function need(): void
 	{

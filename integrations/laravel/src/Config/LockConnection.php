@@ -9,13 +9,14 @@ use Illuminate\Redis\Connections\PhpRedisConnection;
 use RedisLock\Client;
 use RedisLock\Common\Retry\Patience;
 use RedisLock\Common\Retry\Retry;
-use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Host;
 use RedisLock\Laravel\Support\Reporter;
 
 /**
  * One of Laravel's Redis connections, for locks: the same server, database and prefix, so that the keys are those of
  * Laravel's own locks. The extension connects by itself. This object may outlive a request, so it keeps no container.
+ *
+ * @internal
  */
 final class LockConnection
 {
@@ -223,19 +224,7 @@ final class LockConnection
 	/** @param array<mixed> $arguments of Client */
 	private static function makeClient(bool $fences, #[\SensitiveParameter] array $arguments): Client
 	{
-		if ($fences) {
-			return new Client(...$arguments);
-		}
-		if (Capabilities::takesFenceRetention()) {
-			return new Client(...$arguments + ['fenceRetention' => 0.0]);
-		}
-		// Before 1.2.0, a client takes the retention from php.ini when it is made.
-		$retention = function_exists('ini_set') ? ini_set('redislock.fence_retention', '0') : false;
-		try {
-			return new Client(...$arguments);
-		} finally {
-			$retention === false || ini_set('redislock.fence_retention', $retention);
-		}
+		return new Client(...$arguments + ($fences ? [] : ['fenceRetention' => 0.0]));
 	}
 
 	private function dsn(bool $login): string

@@ -8,6 +8,7 @@ use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Facades\Config;
 use RedisLock\Common\Support\Callbacks;
 use RedisLock\FailureException;
+use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Cache\Fences;
 use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Cache\LockStores;
@@ -37,7 +38,6 @@ use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\Laravel\Writes\OldSnapshot;
 use RedisLock\Laravel\Writes\TableAccess;
 use RedisLock\Laravel\Writes\UnfencedWrites;
-use RedisLock\Mutex;
 use RedisLock\NotAcquiredException;
 
 /**
@@ -51,7 +51,7 @@ final class Delivery
 	private readonly Lease $lease;
 	private readonly float $wait;
 	private readonly float $grace;
-	private readonly Mutex|LocalFence $lock;
+	private readonly GuardedMutex|LocalFence $lock;
 	private readonly ?Store $store;
 
 	/** @var list<string> */

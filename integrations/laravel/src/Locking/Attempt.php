@@ -14,7 +14,6 @@ use RedisLock\Laravel\Checkpoint\WorkerProcess;
 use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\LostException;
-use RedisLock\Mutex;
 
 /**
  * One run of a job under a lock. If the lock is lost, it stops the job without harming what the process does next.
@@ -31,7 +30,7 @@ final class Attempt
 
 	/** @param WorkerProcess|null $worker null if the job does not run in a worker of its own */
 	public function __construct(
-		private readonly Mutex|LocalFence $lock,
+		private readonly GuardedMutex|LocalFence $lock,
 		private readonly string $name,
 		private readonly ?WorkerProcess $worker = null,
 	) {
@@ -49,24 +48,23 @@ final class Attempt
 		}
 		Hooks::beforeJob();
 		$levels = DatabaseConnections::transactionLevels();
-		$checkpoints = $this->lock instanceof GuardedMutex
-			? new Checkpoints($this->lock, $loginEvery, $levels, static fn (): bool => self::isSettled($job))
-			: null;
+		$isSettled = static fn (): bool => self::isSettled($job);
+		$checkpoints = new Checkpoints($this->lock, $loginEvery, $levels, $isSettled);
 		$returned = [];
 		$lost = null;
 		$work = static function () use ($next, $job, &$returned): void {
 			$returned = [$next($job)];
 		};
 		try {
-			$this->guard($this->lock, $checkpoints, $work, $grace);
+			$checkpoints->guard($work, $this->worker === null ? INF : $grace);
 		} catch (LostException $lost) {
 			// A job that had finished undisturbed must not run again.
 			if ($returned === []) {
 				throw $lost;
 			}
 		} finally {
-			$interrupted = self::wasInterrupted($this->lock, $grace, $returned === [], $lost);
-			$this->stopped = $interrupted || $checkpoints?->thrown !== null;
+			$interrupted = $this->lock->wasInterrupted();
+			$this->stopped = $interrupted || $checkpoints->thrown !== null;
 			$this->whyNotInterrupted = $interrupted ? null : $this->obstacleToInterruption($grace);
 			$this->cleanUp($job, $interrupted, $returned === [], $levels);
 		}
@@ -78,27 +76,6 @@ final class Attempt
 	public static function isSettled(object $job): bool
 	{
 		return (bool) MockedJob::filter($job->job ?? null)?->isDeletedOrReleased();
-	}
-
-	/** @param Checkpoints|null $checkpoints null: version 1.0.0 of the extension, whose guard() interrupts at once */
-	private function guard(Mutex $lock, ?Checkpoints $checkpoints, Closure $work, float $grace): void
-	{
-		if ($checkpoints !== null) {
-			$checkpoints->guard($work, $this->worker === null ? INF : $grace);
-		} elseif ($grace < INF) {
-			$lock->guard($work);
-		} else {
-			$work();
-		}
-	}
-
-	private static function wasInterrupted(Mutex $lock, float $grace, bool $hasThrown, ?LostException $lost): bool
-	{
-		if ($lock instanceof GuardedMutex) {
-			return $lock->wasInterrupted();
-		}
-		// Version 1.0.0 of the extension does not say whether it has interrupted.
-		return $hasThrown && $grace < INF && ($lost !== null || !$lock->isHeld());
 	}
 
 	private function obstacleToInterruption(float $grace): ?string

@@ -10,7 +10,6 @@ use Illuminate\Contracts\Config\Repository;
 use Illuminate\Queue\Jobs\Job;
 use Illuminate\Support\Facades\Log;
 use InvalidArgumentException;
-use LogicException;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Report;
 use RedisLock\GuardedMutex;
@@ -27,7 +26,7 @@ use RedisLock\Laravel\Queue\WorkerTimeout;
 use RedisLock\Laravel\Requeueing\Contention;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
-use RedisLock\Mutex;
+use RedisLock\Worker\Capabilities;
 use ValueError;
 
 /**
@@ -61,16 +60,16 @@ final class Lease
 		// A lease that does not renew itself has to last until the job must have ended.
 		$this->seconds = $terms->lease ?? min(Extension::MAX_TTL, max(
 			(float) Settings::seconds('fenced.lease', $config),
-			Extension::renews() ? 0 : $this->limit->wholeRun(),
+			Capabilities::renews() ? 0 : $this->limit->wholeRun(),
 		));
 	}
 
-	/** @return array{Mutex|LocalFence, Store|null} null: the lock is not in Redis */
+	/** @return array{GuardedMutex|LocalFence, Store|null} null: the lock is not in Redis */
 	public function lockAndStore(LockStores $stores): array
 	{
 		$terms = $this->terms;
 		$lease = $this->seconds;
-		$renewFor = Extension::renews() ? min(Extension::MAX_TTL, $this->renewal()) : 0.0;
+		$renewFor = Capabilities::renews() ? min(Extension::MAX_TTL, $this->renewal()) : 0.0;
 		try {
 			$cache = $stores->find($terms->store);
 			$local = $stores->local($cache);
@@ -88,11 +87,6 @@ final class Lease
 		if ($this->limit->isGuessed && !Environment::isDevelopment()) {
 			Reporter::log(JobReports::unenforcedTimeout(JobReports::nameOf($this->job)));
 		}
-		if ($terms->hasMinHold && !$lock instanceof GuardedMutex && !$lock instanceof LocalFence) {
-			throw new LogicException(
-				'holdAtLeast() needs version 1.1 or later of the redislock extension or polyfill. Upgrade it first.',
-			);
-		}
 		return [$lock, $store];
 	}
 
@@ -100,7 +94,7 @@ final class Lease
 	public function loginEvery(): float
 	{
 		$hasLogin = $this->config->get('redislock.login', null) !== null;
-		return $hasLogin && Extension::renews() ? min($this->seconds, 60) : INF;
+		return $hasLogin && Capabilities::renews() ? min($this->seconds, 60) : INF;
 	}
 
 	private function renewal(): float

@@ -18,10 +18,8 @@ use Illuminate\Queue\RedisQueue;
 use Illuminate\Queue\SyncQueue;
 use Illuminate\Support\Facades\Log;
 use Illuminate\Support\Str;
-use RedisLock\Client;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\Lock;
-use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Queue\QueuedJobs;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\DatabaseConnections;
@@ -33,6 +31,8 @@ use WeakMap;
  * Laravel 11 and 12 take the lock when the job is dispatched and throw its owner away. When the job is done they delete
  * the lock, whoever has it by then: a retry of a job that is unique until it is processed, or a job that was longer in
  * the queue than its lock lasted, deletes the lock of the job that came after it. With the owner at hand it does not.
+ *
+ * @internal
  */
 final class UniqueJobs
 {
@@ -54,9 +54,6 @@ final class UniqueJobs
 
 	/** @var array<string, Dispatch> by name: the lock is taken, and the job has no payload yet */
 	private array $acquired = [];
-
-	/** @var array<string, string> by name: the owners that acquired() was told without a connection */
-	private array $owners = [];
 
 	/** @var WeakMap<object, Dispatch> the jobs that have a payload and are not in a queue yet */
 	private WeakMap $pushed;
@@ -81,19 +78,6 @@ final class UniqueJobs
 		$this->due = new WeakMap();
 		$this->processed = new WeakMap();
 		$this->aboutToFail = new WeakMap();
-	}
-
-	/** @param float|null $lease for a lock that shall last as long as it can; null: the application has said how long it lasts */
-	public function acquired(string $name, string $owner, ?Client $client = null, ?float $lease = null, ?LockConnection $connection = null, string $cachePrefix = ''): void
-	{
-		if (!str_starts_with($name, self::PREFIX)) {
-			return;
-		}
-		if ($client !== null && $connection !== null) {
-			$this->follow($name, new Dispatch($name, $owner, $cachePrefix, $client, $connection, $lease));
-		} else {
-			$this->owners = array_slice([$name => $owner] + $this->owners, 0, self::MOST);
-		}
 	}
 
 	/**
@@ -130,14 +114,9 @@ final class UniqueJobs
 		if (!$command instanceof ShouldBeUnique && !$isUniqueListener) {
 			return [];
 		}
-		$name = $this->acquired === [] && $this->owners === [] ? '' : UniqueLock::getKey($command);
+		$name = $this->acquired === [] ? '' : UniqueLock::getKey($command);
 		// A failover queue makes a payload for each connection that it tries.
 		$dispatch = $this->acquired[$name] ?? $this->pushed[$command] ?? null;
-		$owner = $this->owners[$name] ?? null;
-		unset($this->owners[$name]);
-		if ($dispatch === null && $owner !== null) {
-			return [self::FIELD => ['name' => $name, 'owner' => $owner]];
-		}
 		if ($dispatch === null) {
 			$tookNone = self::skipsLock($command, $connection) && $this->wouldKnowOfLock($command, $name);
 			return $tookNone ? [self::FIELD => false] : [];
@@ -258,20 +237,6 @@ final class UniqueJobs
 		if (isset($this->aboutToFail[$job])) {
 			$this->end($job);
 		}
-	}
-
-	/**
-	 * The owner of the lock that was taken for the job that is being processed. Null: the name is not of its lock.
-	 *
-	 * @deprecated since 1.4: the package does not use it
-	 */
-	public function ownerOf(string $name): ?string
-	{
-		$owner = null;
-		foreach ($this->processed as $lock) {
-			$owner = $lock !== null && $lock[0] === $name ? $lock[1] : $owner;
-		}
-		return $owner;
 	}
 
 	/**
