@@ -10,6 +10,7 @@ use Illuminate\Contracts\Config\Repository;
 use Illuminate\Queue\Jobs\Job;
 use Illuminate\Support\Facades\Log;
 use InvalidArgumentException;
+use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Report;
 use RedisLock\GuardedMutex;
@@ -26,7 +27,6 @@ use RedisLock\Laravel\Queue\WorkerTimeout;
 use RedisLock\Laravel\Requeueing\Contention;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
-use RedisLock\Worker\Capabilities;
 use ValueError;
 
 /**
