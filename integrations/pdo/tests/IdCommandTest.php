@@ -14,6 +14,7 @@ use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Table\RawConnection;
 use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Pdo\Writes\UnfinishedException;
 
 /** The shared part of redislock:once, and the messages that lead to it. */
 final class IdCommandTest extends TestCase
@@ -78,7 +79,8 @@ final class IdCommandTest extends TestCase
 
 	public function testTheExceptionNamesACommandThatIsSafeToPaste(): void
 	{
-		$message = static fn (string $id): string => Unfinished::AfterCommit->exception($id)->getMessage();
+		$cause = Unfinished::AfterCommit->cause();
+		$message = static fn (string $id): string => UnfinishedException::of($id, $cause)->getMessage();
 		$this->assertStringMatchesFormat('%swrites are committed%s redislock:once fee:3 --resolve', $message('fee:3'));
 		$this->assertStringContainsString('redislock:once fee:3 --forget', $message('fee:3'));
 		foreach (['a b', '$HOME', '--forget', 'é'] as $id) {
@@ -96,7 +98,9 @@ final class IdCommandTest extends TestCase
 	{
 		$this->connect($driver);
 		$this->record('finished');
-		$this->record('page')->markReleasedAfterWrite($this->raw);
+		$this->record('page')->mark($this->raw, Unfinished::Released);
+		// The stored flag of a callback that wrote and then called release(), which fails no call.
+		$this->raw->pdo()->exec('UPDATE redislock_fences SET checks = -4 WHERE checks = -1');
 		$this->assertSame([], $this->findings());
 		foreach (Unfinished::cases() as $cause) {
 			$this->record($cause->name)->mark($this->raw, $cause);

@@ -94,17 +94,6 @@ final class IdRowTest extends TestCase
 		}
 	}
 
-	/** Laravel's once() fails if it does not find its ID after this mark. */
-	#[DataProviderExternal(Server::class, 'all')]
-	public function testAnIdIsStillFoundAfterAReleaseInTheCallback(string $driver): void
-	{
-		$pdo = Server::fresh($driver)->connect();
-		$row = new IdRow('id', null);
-		$row->insert(self::raw($pdo));
-		$row->markReleasedAfterWrite(self::raw($pdo));
-		$this->assertTrue($row->exists(self::raw($pdo)));
-	}
-
 	private static function raw(PDO $pdo): RawConnection
 	{
 		return new RawConnection($pdo, FenceGuard::DEFAULT_TABLE, '');

@@ -11,7 +11,6 @@ use PDO;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\FenceGuard;
-use RedisLock\Pdo\Table\RecordedId;
 use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Writes\UnfinishedException;
@@ -79,7 +78,8 @@ final class UnfinishedOnceTest extends TestCase
 				$this->assertFalse($pdo->inTransaction());
 			}
 		}
-		self::flag($pdo, RecordedId::RELEASED_AFTER_WRITE);
+		// The stored flag of a callback that wrote and then called release().
+		self::flag($pdo, -4);
 		$this->assertFalse($again());
 	}
 

@@ -7,6 +7,7 @@ namespace RedisLock\Laravel\Writes;
 use Closure;
 use PDO;
 use PDOException;
+use RedisLock\Pdo\Sql\Syntax;
 use RedisLock\Pdo\Writes\Scope;
 
 /**
@@ -38,7 +39,7 @@ final class CurrentReads
 		foreach (self::$locks as [$scope, $pdos, $clauses]) {
 			$name = array_search($pdo, $pdos, true);
 			if ($name !== false && in_array($scope, Scope::on((string) $name), true)) {
-				$hasEscapes = str_contains((string) $pdo->quote('\\'), '\\\\');
+				$hasEscapes = Syntax::hasEscapes($pdo);
 				return LockingRead::of($sql, $clauses[$name], $hasEscapes);
 			}
 		}

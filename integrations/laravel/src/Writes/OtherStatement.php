@@ -7,6 +7,7 @@ namespace RedisLock\Laravel\Writes;
 use Illuminate\Database\Connection;
 use PDO;
 use RedisLock\Pdo\Sql\Statement;
+use RedisLock\Pdo\Sql\Syntax;
 
 /**
  * Judges a statement on a connection that the running fence or once() does not cover.
@@ -30,7 +31,7 @@ final class OtherStatement
 		// Open no connection for this. The one that has quoted a text is open already.
 		$pdo = $db->getRawPdo() instanceof PDO ? $db->getRawPdo() : $db->getRawReadPdo();
 		$hasEscapes = $driver !== 'sqlite' && str_contains($sql, '\\')
-			&& ($pdo instanceof PDO ? str_contains((string) $pdo->quote('\\'), '\\\\') : $driver === 'mysql');
+			&& ($pdo instanceof PDO ? Syntax::hasEscapes($pdo) : $driver === 'mysql');
 		return Statement::watched($sql, $driver, $hasEscapes);
 	}
 

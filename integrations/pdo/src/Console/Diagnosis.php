@@ -8,13 +8,14 @@ use Exception;
 use PDO;
 use PDOException;
 use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Dialect\Dialects;
 use RedisLock\Pdo\Dialect\PostgreSql;
-use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Table\FenceTable;
 use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Table\IdText;
+use RedisLock\Pdo\Table\Limits;
 use RedisLock\Pdo\Table\RawConnection;
 use RedisLock\Pdo\Table\Replica;
 use RedisLock\Pdo\Table\Unfinished;
@@ -52,7 +53,7 @@ final class Diagnosis
 			['id' => "fence-table-$id", 'node' => "database $connection"] + compact('severity', 'what', 'remedy');
 		try {
 			[$pdo, $table] = $connect();
-			$dialect = Dialect::of($pdo, Sql::validTable($table));
+			$dialect = Dialects::of($pdo, Sql::validTable($table));
 		} catch (Exception | ValueError $problem) {
 			$remedy = 'fenced writes need a working PDO connection to PostgreSQL, MySQL, MariaDB or SQLite';
 			return [$finding($this->isRequired ? 'problem' : 'hint', 'unreachable', $problem->getMessage(), $remedy)];
@@ -219,8 +220,8 @@ final class Diagnosis
 		$dialect->begin($pdo);
 		try {
 			Sql::run($pdo, $dialect->upsert($resource, 1));
-			Sql::run($pdo, $dialect->upsert($resource, FenceGuard::MAX_FENCE));
-			Sql::run($pdo, $dialect->assertion($resource, '= ' . FenceGuard::MAX_FENCE, lock: true));
+			Sql::run($pdo, $dialect->upsert($resource, Limits::MAX_FENCE));
+			Sql::run($pdo, $dialect->assertion($resource, '= ' . Limits::MAX_FENCE, lock: true));
 			$written = $rows();
 		} finally {
 			$dialect->rollBack($pdo);

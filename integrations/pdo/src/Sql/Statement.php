@@ -125,8 +125,7 @@ final class Statement
 			return self::$cache[$driver][$sql];
 		}
 		if ($syntax !== null || str_contains($sql, '\\')) {
-			// Ask quote(), which follows NO_BACKSLASH_ESCAPES and standard_conforming_strings without a round trip.
-			return new self($sql, $driver, str_contains((string) $pdo->quote('\\'), '\\\\'), $syntax);
+			return new self($sql, $driver, Syntax::hasEscapes($pdo), $syntax);
 		}
 		$statement = new self($sql, $driver);
 		if (strlen($sql) <= self::CACHED_BYTES) {

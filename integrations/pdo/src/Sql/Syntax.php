@@ -80,4 +80,13 @@ final class Syntax
 			default => null,
 		};
 	}
+
+	/**
+	 * Whether a backslash escapes the next character of a literal. PDO's quote() follows NO_BACKSLASH_ESCAPES and
+	 * standard_conforming_strings without a round trip.
+	 */
+	public static function hasEscapes(PDO $pdo): bool
+	{
+		return str_contains((string) $pdo->quote('\\'), '\\\\');
+	}
 }

@@ -32,8 +32,8 @@ final class Claim
 		public readonly int $fence,
 		public readonly ?string $prefix = null,
 	) {
-		if ($name === '' || $fence < 1 || $fence > FenceGuard::MAX_FENCE) {
-			$most = FenceGuard::MAX_FENCE;
+		if ($name === '' || $fence < 1 || $fence > Limits::MAX_FENCE) {
+			$most = Limits::MAX_FENCE;
 			throw new ValueError(
 				"Fenced writes need a non-empty lock name and a fencing token from 1 to $most. "
 					. IdText::printable("Received \"$name\" and $fence"),
@@ -41,7 +41,7 @@ final class Claim
 		}
 		// The zero byte keeps a prefixed name apart from a plain name that reads the same.
 		$key = $prefix === null ? IdRow::avoid($name) : "\0$prefix$name";
-		$this->resource = strlen($key) > FenceGuard::MAX_RESOURCE_LENGTH ? 'sha256:' . hash('sha256', $key) : $key;
+		$this->resource = strlen($key) > Limits::MAX_RESOURCE_LENGTH ? 'sha256:' . hash('sha256', $key) : $key;
 	}
 
 	/** @return list<string> other rows that refuse it if they are larger: that from before rows had prefixes */

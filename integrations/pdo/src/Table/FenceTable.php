@@ -7,9 +7,7 @@ use Closure;
 use PDO;
 use PDOException;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\CleanUp;
 use RedisLock\Pdo\Dialect\Dialect;
-use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\Sql\Statement;
@@ -140,10 +138,10 @@ final class FenceTable
 	{
 		foreach (Claim::sorted($claims) as $claim) {
 			try {
-				(new FenceGuard($this->raw->pdo(), $this->name))->check($claim->resource, $claim->fence);
+				RowCheck::run($this->raw->pdo(), $this->dialect, $claim->resource, $claim->fence);
 				$largest = $this->largest($claim->olderResources(), lock: true);
 				if ($this->raw->driver === 'pgsql' && $claim->olderResources() !== []) {
-					// A clean-up may have deleted the older row since check() read the floor. A plain read is enough,
+					// A clean-up may have deleted the older row since RowCheck read the floor. A plain read is enough,
 					// because locking that row has failed if it was deleted after the snapshot.
 					$largest = max($largest, $this->dialect->row($this->raw->pdo(), '')[0] ?? 0);
 				}
@@ -182,7 +180,7 @@ final class FenceTable
 		foreach (Claim::sorted($claims) as $claim) {
 			// Read the floor now if the token is old enough to be below it, so that the job learns of a rejection at
 			// once. The clock only decides when the floor is read, and never the result.
-			if ($this->raw->driver !== 'mysql' || $claim->fence < (time() - CleanUp::MIN_KEEP) * 1e6) {
+			if ($this->raw->driver !== 'mysql' || $claim->fence < (time() - Limits::MIN_KEEP) * 1e6) {
 				$this->raw->withRights(fn () => $this->claimInTransaction([$claim]));
 			} elseif ($this->raiseOnMySql($claim) || $claim->olderResources() !== []) {
 				$floorUnread[spl_object_id($claim)] = $claim;

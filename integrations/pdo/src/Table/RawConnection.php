@@ -8,6 +8,7 @@ use PDO;
 use PDOException;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Dialect\Dialects;
 use RedisLock\Pdo\Dialect\MySql;
 use RedisLock\Pdo\Dialect\Route;
 use RedisLock\Pdo\Dialect\Session;
@@ -58,7 +59,7 @@ final class RawConnection
 	{
 		$this->pdo = WeakReference::create($pdo);
 		$this->driver = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME);
-		$this->dialect = Dialect::named($this->driver, Sql::validTable($table));
+		$this->dialect = Dialects::named($this->driver, Sql::validTable($table));
 		$this->mayStream = Sql::mayStream($pdo);
 	}
 

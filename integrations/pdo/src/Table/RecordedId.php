@@ -13,7 +13,7 @@ final class RecordedId
 	/**
 	 * A flag in the "checks" column, which says that the callback wrote and then called release(). Jobs that poll or
 	 * work in pages do that. Unlike an Unfinished flag, it does not make a later call fail. This is stored data, which
-	 * only versions 1.5 to 1.9 write.
+	 * is read but no longer written.
 	 */
 	private const RELEASED_AFTER_WRITE = -4;
 

@@ -3,11 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Table;
 
-use RedisLock\Pdo\Writes\UnfinishedException;
-
 /**
  * The flag of an ID that was committed although its work may be unfinished. This is stored data. It replaces the nonce
- * in the "checks" column, which version 1.3 does not read when it skips an ID. The value -4 is taken by RecordedId.
+ * in the "checks" column. The value -4 is taken by RecordedId.
  *
  * @internal
  */
@@ -16,12 +14,6 @@ enum Unfinished: int
 	case Released = -1;
 	case Failed = -2;
 	case AfterCommit = -3;
-
-	/** Returns the exception for a later attempt that has skipped the ID. */
-	public function exception(string $id): UnfinishedException
-	{
-		return UnfinishedException::of($id, $this->cause());
-	}
 
 	public function cause(): string
 	{

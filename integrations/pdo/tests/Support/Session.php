@@ -7,6 +7,7 @@ use PDO;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Table\FenceTable;
+use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Writes\FencedConnection;
 use RedisLock\Pdo\Writes\Scope;
 use Throwable;
@@ -70,7 +71,8 @@ final class Session
 		[$scope, $before] = [Scope::open([$claim], ['db']), $this->level];
 		try {
 			$this->begin();
-			$hasRun = $this->fenced->once($claim, $id, $callback, fn () => $this->level);
+			$row = new IdRow($id, $claim->fence, $claim->prefix);
+			$hasRun = $this->fenced->onceFor($row, $callback, fn () => $this->level);
 			$this->commit();
 			return $hasRun;
 		} finally {

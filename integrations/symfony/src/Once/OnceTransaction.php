@@ -15,6 +15,7 @@ use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Table\OnceCallback;
 use RedisLock\Pdo\Table\OnExit;
 use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Pdo\Writes\UnfinishedException;
 use RedisLock\Symfony\Reload\DiscardedEntities;
 use RedisLock\Symfony\Reload\Unflushed;
 use RedisLock\Symfony\Support\Connections;
@@ -118,7 +119,7 @@ final class OnceTransaction
 			$call->log->skipped($mark);
 		}
 		// This package flags no ID, but a fence table may have flags from Laravel or from version 1.
-		$flag = $mark?->exception($call->id);
+		$flag = $mark === null ? null : UnfinishedException::of($call->id, $mark->cause());
 		if ($flag !== null) {
 			throw $this->bus?->isHandling()
 				? new UnrecoverableMessageHandlingException($flag->getMessage(), 0, $flag)
