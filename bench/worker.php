@@ -8,6 +8,7 @@ is_file(__DIR__ . '/.peers/vendor/autoload.php') && require __DIR__ . '/.peers/v
 // Our packages, as they are here.
 // What the packages get from redislock/cli.
 require_once __DIR__ . '/../tool/Duration.php';
+require_once __DIR__ . '/../tool/Support/Seconds.php';
 require_once __DIR__ . '/../tool/Support/Text.php';
 spl_autoload_register(static function (string $class): void {
 	if (preg_match('~^RedisLock\\\\(Laravel|Symfony|Worker)\\\\(.+)$~', $class, $found) === 1) {

@@ -3,8 +3,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Support;
 
-use RedisLock\Tool\Duration;
-
 /** A command line, parsed by the options that a command has. */
 final class Arguments
 {
@@ -103,16 +101,16 @@ final class Arguments
 		$refusal = "--$name must be from $least to $most seconds, written as a number or with a unit (500ms, 30s, 5m, "
 			. "2h or 7d), not \""
 			. Text::printable($text) . '"';
-		try {
-			$seconds = Duration::seconds($text, "--$name");
-		} catch (\InvalidArgumentException) {
-			throw new UsageError($refusal);
+		$text = trim($text, Seconds::BLANKS);
+		if ($text === '') {
+			return $default;
 		}
+		$seconds = Seconds::of($text);
 		// Settings have always taken what PHP calls a number. Here nobody means 1e3 or +5.
-		if ($seconds !== null && ($seconds < $least || $seconds > $most || preg_match('/[e+-]/i', $text))) {
+		if ($seconds === null || $seconds < $least || $seconds > $most || preg_match('/[e+-]/i', $text)) {
 			throw new UsageError($refusal);
 		}
-		return $seconds ?? $default;
+		return $seconds;
 	}
 
 	public function whole(string $name, int $default, int $least, int $most): int
