@@ -17,18 +17,13 @@ final class ToolFiles
 	/** @return list<string>|null the command line that starts the CLI, or null if it is not installed */
 	public static function command(): ?array
 	{
-		// In a clone of redislock it is beside the packages.
-		$folders = [dirname(__DIR__, 4) . '/bin', ...explode(PATH_SEPARATOR, (string) getenv('PATH'))];
-		if (InstalledVersions::isInstalled('redislock/cli')) {
-			array_unshift($folders, InstalledVersions::getInstallPath('redislock/cli') . '/bin');
-		}
-		foreach ($folders as $folder) {
-			if (is_file("$folder/redislock")) {
-				// This keeps PHP's start-up warnings out of the output. The CLI reports later errors on stderr itself.
-				return [PHP_BINARY, '-d', 'display_errors=0', "$folder/redislock"];
-			}
-		}
-		return null;
+		// Without Composer's record, this is a clone of redislock, whose root holds the CLI.
+		$folder = InstalledVersions::isInstalled('redislock/cli')
+			? InstalledVersions::getInstallPath('redislock/cli')
+			: dirname(__DIR__, 4);
+		$program = "$folder/bin/redislock";
+		// This keeps PHP's start-up warnings out of the output. The CLI reports later errors on stderr itself.
+		return is_file($program) ? [PHP_BINARY, '-d', 'display_errors=0', $program] : null;
 	}
 
 	/** Whether the file that this object's class was loaded from is gone, for example after a deployment. */

@@ -44,11 +44,10 @@ final class Retry
 	 */
 	public function call(Closure $call): mixed
 	{
-		$began = self::now();
 		try {
 			return $call(false);
 		} catch (FailureException $failure) {
-			return $this->resume($failure, $call, self::now() - $began);
+			return $this->resume($failure, $call);
 		}
 	}
 
@@ -58,10 +57,9 @@ final class Retry
 	 * @template T
 	 *
 	 * @param Closure(bool): T $call as for call()
-	 * @param float $took the seconds of that try, if the caller knows them
 	 * @return T
 	 */
-	public function resume(FailureException $failure, Closure $call, float $took = INF): mixed
+	public function resume(FailureException $failure, Closure $call): mixed
 	{
 		$patience = ($this->patience)();
 		$failingSince = $now = self::now();
@@ -71,7 +69,7 @@ final class Retry
 			$wasConnected = $wasConnected || !$failure instanceof ConnectionException;
 			$mayHaveRun = $mayHaveRun || Cause::mayHaveRun($failure);
 			$seconds = match (true) {
-				Cause::isStall($failure, $took) => $wasConnected ? $patience->stall : $patience->connect,
+				$failure->timedOut => $wasConnected ? $patience->stall : $patience->connect,
 				Cause::isTransient($failure) => $patience->outage,
 				Refusal::is($failure) && !Refusal::isLasting($failure) => $patience->outage,
 				default => 0.0,
@@ -83,12 +81,10 @@ final class Retry
 				throw $failure;
 			}
 			usleep(self::PAUSE_MICROSECONDS);
-			$began = self::now();
 			try {
 				return $call($mayHaveRun);
 			} catch (FailureException $failure) {
 				$now = self::now();
-				$took = $now - $began;
 			}
 		}
 	}
@@ -104,14 +100,13 @@ final class Retry
 		$end = self::now() + $wait;
 		do {
 			$slice = min($wait, RedisLock::MAX_WAIT);
-			$began = self::now();
 			try {
 				$fence = $acquire($slice, false);
 				// Subtract the slice instead of reading our clock, because an in-memory client has its own clock.
 				$wait -= $slice;
 			} catch (FailureException $failure) {
 				$again = static fn (bool $mayHaveRun): ?int => $acquire(0.0, $mayHaveRun);
-				$fence = $this->resume($failure, $again, self::now() - $began);
+				$fence = $this->resume($failure, $again);
 				$wait = $end - self::now();
 			}
 		} while ($fence === null && $wait > 0);
@@ -126,11 +121,10 @@ final class Retry
 	 */
 	public function release(Closure $release, bool $wasHeld = true, ?Closure $isHeld = null): bool
 	{
-		$began = self::now();
 		try {
 			return $release();
 		} catch (FailureException $failure) {
-			return $this->resumeRelease($failure, $release, $wasHeld, $isHeld, self::now() - $began);
+			return $this->resumeRelease($failure, $release, $wasHeld, $isHeld);
 		}
 	}
 
@@ -143,13 +137,8 @@ final class Retry
 	 * @param Closure(): bool $release
 	 * @param (Closure(): bool)|null $isHeld
 	 */
-	public function resumeRelease(
-		FailureException $failure,
-		Closure $release,
-		bool $wasHeld,
-		?Closure $isHeld,
-		float $took = INF,
-	): bool {
+	public function resumeRelease(FailureException $failure, Closure $release, bool $wasHeld, ?Closure $isHeld): bool
+	{
 		$wasOnlyRefused = Refusal::is($failure);
 		$hasEnded = false;
 		$again = static function (bool $mayHaveRun) use ($release, $wasHeld, $isHeld, &$wasOnlyRefused, &$hasEnded) {
@@ -161,7 +150,7 @@ final class Retry
 				throw $next;
 			}
 		};
-		$released = $this->resume($failure, $again, $took);
+		$released = $this->resume($failure, $again);
 		return !$released && $hasEnded && $wasOnlyRefused ? throw $failure : $released;
 	}
 

@@ -7,7 +7,6 @@ namespace RedisLock\Common\Support;
 use Closure;
 use Generator;
 use LogicException;
-use RedisLock\Common\Retry\Cause;
 use RedisLock\LostException;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Table\Claim;
@@ -70,10 +69,7 @@ final class Callbacks
 		for ($cause = $problem; $cause !== null; $cause = $cause->getPrevious()) {
 			if ($cause instanceof LostException || $cause instanceof StaleFenceException) {
 				$loss = new LostException($cause->getMessage(), 0, $problem);
-				// @phpstan-ignore function.alreadyNarrowedType (since 1.3)
-				if (property_exists($loss, 'leaseExpired')) {
-					$loss->leaseExpired = $cause instanceof LostException && Cause::isExpiry($cause);
-				}
+				$loss->leaseExpired = $cause instanceof LostException && $cause->leaseExpired;
 				return $loss;
 			}
 		}

@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Common\Support;
 
 use RedisLock\FailureException;
-use RedisLock\MutexFactory;
+use RedisLock\LockProvider;
 use Stringable;
 
 /**
@@ -33,17 +33,17 @@ final class Holder implements Stringable
 	 * Returns the lock's holder, or null if it is unknown. It also returns null if Redis fails, because this
 	 * information is not worth failing a job for.
 	 */
-	public static function find(MutexFactory $client, string $name): ?self
+	public static function find(LockProvider $client, string $name): ?self
 	{
 		try {
-			return self::of(Capabilities::inspect($client, $name));
+			return self::of($client->inspect($name, details: true));
 		} catch (FailureException) {
 			return null;
 		}
 	}
 
 	/**
-	 * @param array<string, mixed> $lock from Capabilities::inspect()
+	 * @param array<string, mixed> $lock from inspect(), with the details
 	 * @return self|null null: the lock is free, or its holder has left no details
 	 */
 	public static function of(array $lock): ?self

@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Common\Support;
 
+use RedisLock\Pdo\Table\IdText;
+
 /**
  * Makes a user's text safe for an exception or a log line. A lock's name, label or ID often comes from a request, where
  * a line break could forge a log entry, and an escape sequence could command the reader's terminal.
@@ -15,8 +17,7 @@ final class Printable
 	/** Replaces control characters, line separators, changes of direction and invalid UTF-8 with "?". */
 	public static function text(string $text): string
 	{
-		return preg_replace('/[\p{Cc}\x{2028}-\x{202e}\x{2066}-\x{2069}]/u', '?', $text)
-			?? (string) preg_replace('/[^ -~]/', '?', $text);
+		return IdText::printable($text);
 	}
 
 	/**

@@ -31,6 +31,7 @@ final class Extension
 	/** @throws RuntimeException if this PHP has not loaded the extension */
 	public static function need(): void
 	{
+		Capabilities::checkVersion();
 		if (!Capabilities::hasLocks()) {
 			throw new RuntimeException(sprintf(
 				'Locks need the PHP extension "redislock", but it is not loaded (%s %s, %s). Install it as described '

@@ -40,6 +40,7 @@ final class ClientFactory
 		bool $hasTimeout = false,
 		bool $isForTests = true,
 	): LockProvider {
+		Capabilities::checkVersion();
 		if ($dsn === 'in-memory' && !$isForTests && Capabilities::hasLocks()) {
 			return new RefusingClient();
 		}
