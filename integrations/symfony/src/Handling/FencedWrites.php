@@ -52,7 +52,7 @@ final class FencedWrites
 	 */
 	private WeakMap $batched;
 
-	/** The Handling of the innermost message. */
+	/** That of the innermost message. */
 	private ?FencedHandling $running = null;
 
 	private readonly Reloader $reloader;
@@ -187,11 +187,10 @@ final class FencedWrites
 			$this->refuseEntitiesOfOtherDatabase($dispatch, $envelope);
 			$hasCompared = false;
 		}
+		array_map($this->databases->primary(...), $this->databases->names);
 		if ($hasCompared || $envelope->last(SkipEntityReloadStamp::class) !== null) {
-			array_map($this->databases->primary(...), $this->databases->names);
 			return false;
 		}
-		array_map($this->databases->primary(...), $this->databases->names);
 		$this->reloader->reload($envelope->getMessage());
 		return true;
 	}

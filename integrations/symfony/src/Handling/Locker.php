@@ -48,7 +48,7 @@ final class Locker
 	public function __construct(
 		private readonly Closure $client,
 		private readonly Releaser $releaser,
-		public readonly Admission $contention,
+		public readonly Admission $admission,
 		private readonly Dispatches $dispatches,
 		private readonly Checkpoints $checkpoints,
 		private readonly HandlerGuard $guard,
@@ -96,7 +96,7 @@ final class Locker
 		float $wait,
 	): Envelope {
 		try {
-			$left = $dispatch->held === null ? $this->contention->beforeWait($required, $envelope) : null;
+			$left = $dispatch->held === null ? $this->admission->beforeWait($required, $envelope) : null;
 			if ($left !== null) {
 				return $left;
 			}
@@ -107,8 +107,8 @@ final class Locker
 		// Of no use any more: it would only grow with each retry.
 		$envelope = $envelope->withoutAll(KeptLockStamp::class);
 		if ($held === null) {
-			$this->contention->allowDuplicates($envelope);
-			return $this->contention->resolve($dispatch, $required, $envelope);
+			$this->admission->allowDuplicates($envelope);
+			return $this->admission->resolve($dispatch, $required, $envelope);
 		}
 		try {
 			return $this->handle($dispatch, $required, $held, $envelope, $stack);
@@ -157,8 +157,8 @@ final class Locker
 	private function postpone(Dispatch $dispatch, Requirement $required, Envelope $envelope, Throwable $cause): Envelope
 	{
 		$this->dispatches->giveUpLock($dispatch);
-		$this->contention->allowDuplicates($envelope);
-		return $this->contention->postpone($envelope, $required->name, $cause);
+		$this->admission->allowDuplicates($envelope);
+		return $this->admission->postpone($envelope, $required->name, $cause);
 	}
 
 	/** The worker keeps a message that it cannot requeue, and tries again. Failing could lose the message. */

@@ -77,8 +77,7 @@ final class Reloader
 	/** @return list<EntityManagerInterface> */
 	private function openManagers(): array
 	{
-		$connections = array_map($this->databases->connection(...), $this->databases->names);
-		$managers = array_merge(...array_map($this->databases->managersOf(...), $connections));
+		$managers = $this->databases->fencedManagers();
 		return array_values(array_filter($managers, static fn (EntityManagerInterface $one): bool => $one->isOpen()));
 	}
 }
