@@ -7,10 +7,6 @@
 declare(strict_types=1);
 
 $stub = (string) file_get_contents(__DIR__ . '/../stubs/redislock.stub.php');
-preg_match_all('~^\t/\*\*(?:(?!\*/).)*\*/\n\t(?:abstract )?(interface|class) (\w+).*?^\t}$~ms', $stub, $declarations);
-// Beside an older extension, FakeClient needs only those that the extension lacks.
-$code = implode("\n\n", array_map(
-	fn (string $declaration, string $kind, string $name): string => "if (!{$kind}_exists($name::class, false)) {\n$declaration\n}",
-	...$declarations,
-));
+preg_match_all('~^\t/\*\*(?:(?!\*/).)*\*/\n\t(?:abstract )?(?:interface|class) \w+.*?^\t}$~ms', $stub, $declarations);
+$code = implode("\n\n", $declarations[0]);
 echo "<?php\n/* Made by scripts/generate from stubs/redislock.stub.php: do not edit. */\nnamespace RedisLock;\n\n$code\n";

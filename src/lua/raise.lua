@@ -34,10 +34,6 @@ local function lifetime(fence)
 end
 if stored and #stored <= 16 and string.find(stored, '^[1-9]%d*$') and tonumber(stored) >= tonumber(ARGV[2]) then
 	redis.call('PEXPIRE', KEYS[2], lifetime(stored))
-	if ARGV[5] ~= '' then
-		-- As long as the fence: see lib/grant_id.lua.
-		redis.pcall('PEXPIRE', KEYS[4], lifetime(stored))
-	end
 	return {1, stored, 0}
 end
 redis.call('SET', KEYS[2], ARGV[2], 'PX', lifetime(ARGV[2]))

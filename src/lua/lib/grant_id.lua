@@ -1,8 +1,7 @@
 -- On a quorum, the attach key holds "ID FENCE", which says which acquire with a chosen token was granted on this node.
--- It is only valid while FENCE is the stored fencing token, because attach() and workers of version 1.1 store another
--- fencing token without changing the key. If the node's fencing token is larger than the holder's, the holder can only
--- release the lock with this ID. The ID must then outlast the lease, because a renewal by token from a worker before
--- 1.4 extends only the lock.
+-- It is only valid while FENCE is the stored fencing token, because attach() stores another fencing token without
+-- changing the key. If the node's fencing token is larger than the holder's, the holder can only release the lock with
+-- this ID, so every renewal extends the key along with the lock.
 --
 -- grant_id(key, stored fence) returns that ID, or nil.
 --include lib/try.lua

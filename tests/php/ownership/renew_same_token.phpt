@@ -46,7 +46,7 @@ foreach ($renewals as $i => $renew) {
 }
 
 redis()->must('SET', $calls, str_repeat('a', 32) . " {$heir->fence()} ", 'PX', 60_000);
-same(true, $first->renew(), 'the attach() of a worker of 1.3 ends no renewals either');
+same(true, $first->renew(), 'a stored attach() without the acquisition\'s fence ends no renewals either');
 client()->lock('long', autoRelease: false)->attach('web');
 same([true, true], [$first->renew(), $heir->renew()], 'nor does an attach() after that one');
 done();

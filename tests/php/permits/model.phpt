@@ -38,13 +38,13 @@ foreach ($mixes as $mix => [$kinds, $mostDeaths]) {
 
 // A writer without a ticket rechecks in time, but the queue reads that only after the writer's entry has expired.
 $announcements = [
-	'this version' => fn () => $lock->run('poke', 2500),
-	'version 1.0' => function () use ($lock): void {
+	'a recheck' => fn () => $lock->run('poke', 2500),
+	'the flag 1' => function () use ($lock): void {
 		$lock->redis->must('SET', $lock->key('wait'), 1);
 		$lock->redis->must('PEXPIREAT', $lock->key('wait'), intdiv($lock->now, 1000) + 2500);
 	},
 ];
-foreach ($announcements as $version => $announce) {
+foreach ($announcements as $form => $announce) {
 	$lock->redis->must('FLUSHALL');
 	$lock->acquire('holder', [1, 0], false);
 	$announce();
@@ -53,7 +53,7 @@ foreach ($announcements as $version => $announce) {
 	$lock->advance(200_000);
 	$announce();
 	$lock->advance(700_000);
-	check(is_array($lock->acquire('reader', [1, 0], true, $ticket)), "a writer of $version keeps its place");
+	check(is_array($lock->acquire('reader', [1, 0], true, $ticket)), "a writer keeps its place with $form");
 }
 done();
 --EXPECT--

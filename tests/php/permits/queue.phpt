@@ -1,5 +1,5 @@
 --TEST--
-Waiters are served in order with the permissions of version 1.0, and with full memory
+Waiters are served in order with a minimal ACL, and with full memory
 --EXTENSIONS--
 redislock
 --SKIPIF--

@@ -37,28 +37,31 @@ function copy_to(int $node, string $name, RedisLock $holder): void
 	wait_until(fn () => $holder->renew() && $quorum->held($name, [$node], 'worker') === 1, "node $node has a copy");
 }
 
-/** A renewal by token extends only the lock, and the release needs the ID where the fence is not the holder's. */
-function check_id_outlasts_lease(string $name, RedisLock $holder): void
+/** The release needs the ID where the fence is not the holder's, so even a renewal by token must extend it. */
+function check_id_lasts_with_lock(string $name, RedisLock $holder): void
 {
-	global $quorum;
+	global $quorum, $client;
 	check($holder->renew(), "$name: the holder renews");
 	$quorum->waitHeld(3, $name, token: 'worker');
 	check($quorum->fences($name)[0] > $holder->fence(), "$name: node 0 stores a larger fence");
 	$id = side_key($quorum->prefix . $name, 'attach');
-	wait_until(fn () => $quorum->look(0)->must('PTTL', $id) > 120_000, "$name: the ID outlasts every lease");
+	check($client->renew($name, 'worker', 120.0), "$name: somebody renews by token");
+	$left = fn (string $key): int => $quorum->look(0)->must('PTTL', $key);
+	wait_until(fn () => $left($quorum->prefix . $name) > 100_000, "$name: node 0 has the longer lease");
+	check($left($id) > 100_000, "$name: the ID lasts as long");
 	check($holder->release(), "$name: the holder releases");
 	$quorum->waitHeld(0, $name);
 }
 
 $lock = job('copy');
 copy_to(0, 'copy', $lock);
-check_id_outlasts_lease('copy', $lock);
+check_id_lasts_with_lock('copy', $lock);
 
 run_ahead(0, 'late grant');
 $quorum->stop(0);
 $lock = job('late grant');
 $quorum->cont(0);
-check_id_outlasts_lease('late grant', $lock);
+check_id_lasts_with_lock('late grant', $lock);
 
 // A rolling restart, while another object that has attached renews the lock.
 $first = job('attached');
@@ -78,4 +81,4 @@ $quorum->look(2)->must('DEL', $quorum->prefix . 'attached');
 same(false, $second->renew(), 'the copy of an earlier attach() makes no majority for the next job');
 done();
 --EXPECT--
-8 checks passed
+12 checks passed
