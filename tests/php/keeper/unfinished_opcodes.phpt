@@ -35,9 +35,10 @@ $dump = function (string $text) {
 };
 $text = bin2hex(random_bytes(8));
 foreach ($loops as $name => $loop) {
+	// The closure has a reference to the text, so it must exist before the first count.
+	$job = fn () => $loop($text);
 	$before = [$dump($text), error_reporting()];
 	$lock = client()->lock('job', 2.0, renewFor: 3600.0);
-	$job = fn () => $loop($text);
 	throws(RedisLock\LostException::class, fn () => $lock->synchronized($job, grace: 0.0), "$name: interrupted");
 	same($before, [$dump($text), error_reporting()], "$name: the reference count and the error level are as before");
 }
