@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Session;
 
 use LogicException;
+use SessionHandlerInterface;
 use WeakMap;
 
 /**
@@ -18,10 +19,10 @@ use WeakMap;
  */
 final class Replacement
 {
-	/** @var WeakMap<LockingHandler, 'unknown'|'registered'|'prepended'> */
+	/** @var WeakMap<SessionHandlerInterface, 'unknown'|'registered'|'prepended'> each LockingHandler, with its role */
 	private static WeakMap $handlers;
 
-	/** @var WeakMap<LockingHandler, true> */
+	/** @var WeakMap<SessionHandlerInterface, true> */
 	private static WeakMap $open;
 
 	private static bool $wasRegistered = false;
@@ -34,7 +35,7 @@ final class Replacement
 	/** A long-running server keeps its shutdown functions, so all handlers share one. */
 	private static bool $checksAtShutdown = false;
 
-	public static function created(LockingHandler $handler): void
+	public static function created(SessionHandlerInterface $handler): void
 	{
 		self::$handlers ??= new WeakMap();
 		self::$open ??= new WeakMap();
@@ -46,7 +47,7 @@ final class Replacement
 	}
 
 	/** The application does not know of prepend.php, and may bring a handler that locks. So we only log that. */
-	public static function prepended(LockingHandler $handler): void
+	public static function prepended(SessionHandlerInterface $handler): void
 	{
 		self::$handlers[$handler] = 'prepended';
 		self::checkAtShutdown();
@@ -55,19 +56,19 @@ final class Replacement
 	/** The extension calls this after session_set_save_handler() has accepted an object. */
 	public static function registered(object $handler): void
 	{
-		if ($handler instanceof LockingHandler && isset(self::$handlers[$handler])) {
+		if ($handler instanceof SessionHandlerInterface && isset(self::$handlers[$handler])) {
 			self::$handlers[$handler] = 'registered';
 			self::$wasRegistered = true;
 		}
 	}
 
-	public static function opened(LockingHandler $handler, string $name): void
+	public static function opened(SessionHandlerInterface $handler, string $name): void
 	{
 		self::$open[$handler] = true;
 		self::$lockedName = $name;
 	}
 
-	public static function closed(LockingHandler $handler): void
+	public static function closed(SessionHandlerInterface $handler): void
 	{
 		unset(self::$open[$handler]);
 	}
@@ -96,7 +97,7 @@ final class Replacement
 	 *
 	 * @throws LogicException
 	 */
-	public static function dropped(LockingHandler $handler): void
+	public static function dropped(SessionHandlerInterface $handler): void
 	{
 		$callers = array_column(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, 3), 'function');
 		$isReplaced = in_array('session_set_save_handler', $callers, true);
