@@ -1,5 +1,5 @@
 <?php
-/* Shared locks and semaphores in a fleet of the extension, release 1.0.0 and the polyfill. Part of together.php. */
+/* Shared locks and semaphores in a fleet of the extension, the last release and the polyfill. Part of together.php. */
 declare(strict_types=1);
 
 require_once __DIR__ . '/../../../tests/php/permits/permits.inc';

@@ -30,6 +30,7 @@ function laravel_application(string $socket): Application
 
 function symfony_bundle(): BundleInterface
 {
+	// Version 0.1, which has written stored data too, had another name for it.
 	return class_exists(RedisLock\Symfony\RedisLockSymfonyBundle::class)
 		? new RedisLock\Symfony\RedisLockSymfonyBundle()
 		: new RedisLock\Symfony\RedisLockBundle();

@@ -43,6 +43,7 @@ function class_map(string $folder): array
 
 (function (): void {
 	$loader = require getenv('TEST_FRAMEWORKS') . '/vendor/autoload.php';
+	$loader->addPsr4('Symfony\\Component\\Semaphore\\', '/usr/share/php/Symfony/Component/Semaphore/');
 	foreach (package_manifests() as $folder => $manifest) {
 		foreach ($manifest['autoload']['psr-4'] ?? [] as $namespace => $path) {
 			$loader->addPsr4($namespace, "$folder/$path");

@@ -1,4 +1,4 @@
-# Sourced by surface and fleet: builds every version, installs the frameworks, and runs PHP tests on them.
+# Sourced by surface, fleet and stored/run: builds the versions, installs the frameworks, and runs PHP tests on them.
 # shellcheck shell=bash
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -16,7 +16,9 @@ install_frameworks() (
 	cp "$here/composer.json" "$1/installed"
 ) 6>"$1/lock"
 
-# Exports what versions.inc reads, and sets the array php: PHP with the current extension.
+# prepare_versions [all]: builds the working tree and the last release, or all releases. Exports what versions.inc reads,
+# and sets the array php: PHP with the current extension.
+# shellcheck disable=SC2120 # the argument is optional
 prepare_versions() {
 	local version commit name built options=(-n -d display_errors=stderr -d memory_limit=512M)
 	need_to_build
@@ -28,6 +30,7 @@ prepare_versions() {
 	need php-curl php_has curl
 	need php-mbstring php_has mbstring
 	need php-xml php_has dom
+	need php-symfony-semaphore test -d /usr/share/php/Symfony/Component/Semaphore
 	install_missing
 	begin_work
 
@@ -35,7 +38,7 @@ prepare_versions() {
 	while read -r -u 5 version commit; do
 		build_release "$commit"
 		TEST_VERSIONS+=$version$'\t'$released$'\t'$released/redislock.so$'\n'
-	done 5< <(compared_releases)
+	done 5< <(if [ "${1:-}" = all ]; then list_releases; else last_release; fi)
 	built=$("$root/scripts/build" default | tail -n 1)
 	cp "$built" "$work/redislock.so"
 	TEST_VERSIONS+=current$'\t'$root$'\t'$work/redislock.so

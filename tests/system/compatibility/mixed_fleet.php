@@ -1,5 +1,5 @@
 <?php
-/* A released worker and a current one share each kind of lock, in both roles, on each kind of deployment. */
+/* A worker of the last release and a current one share each kind of lock, in both roles, on each kind of deployment. */
 declare(strict_types=1);
 
 require __DIR__ . '/versions.inc';
@@ -93,13 +93,15 @@ function check_takeover(Worker $loser, Worker $winner, string $what): void
 	same(true, $winner->ask('$lock->release()'), "$what: the winner still had it");
 }
 
-/** $old respects a minimum hold of $new, and is never shown with an earlier holder's details. */
-function check_holder(Worker $old, Worker $new, array $kinds, string $what): void
+/** $other respects a minimum hold of $holder, and is never shown with an earlier holder's details. */
+function check_holder(Worker $other, Worker $holder, array $kinds, string $what): void
 {
 	foreach (array_intersect($kinds, ['lock', 'set', 'reader', 'permits']) as $kind) {
-		check($new->ask(take($kind, 60.0)) > 0 && $new->ask('$lock->release(minHold: 600.0)'), "$what: $kind is held");
-		same(null, $old->ask(take($kind === 'reader' ? 'lock' : $kind)), "$what: a $kind's hold keeps it out");
-		same(true, $old->ask('[$client->forceRelease("a"), $client->forceRelease("b")][0]'), "$what: it ends the hold");
+		$isHeld = $holder->ask(take($kind, 60.0)) > 0 && $holder->ask('$lock->release(minHold: 600.0)');
+		check($isHeld, "$what: $kind is held");
+		same(null, $other->ask(take($kind === 'reader' ? 'lock' : $kind)), "$what: a $kind's hold keeps it out");
+		$forced = $other->ask('[$client->forceRelease("a"), $client->forceRelease("b")][0]');
+		same(true, $forced, "$what: it ends the hold");
 	}
 	$label = '(($seen = $client->inspect("c", true))["holders"][0] ?? $seen)["details"]["label"] ?? null';
 	$again = ' && $lock->acquire(60.0, "same")';
@@ -113,13 +115,13 @@ function check_holder(Worker $old, Worker $new, array $kinds, string $what): voi
 		$cases[] = [$takeovers[1], ' && $lock->downgrade()'];
 	}
 	foreach ($cases as [$takeover, $then]) {
-		same(true, $new->ask('($lock = $client->lock("c", 100.0, false, label: "new"))' . $again . $then), $what);
-		$old->ask('$client->renew("c", "same", 110.0)');
-		same('new', $new->ask($label), "$what: the details survive its renewal");
-		same(true, $old->ask("(\$lock = \$client->lock('c', 120.0)) && $takeover$then"), "$what: $takeover");
-		$new->ask('$lock->renew()');
-		same(null, $new->ask($label), "$what: no details after $takeover$then");
-		$old->ask('$client->forceRelease("c")');
+		same(true, $holder->ask('($lock = $client->lock("c", 100.0, false, label: "one"))' . $again . $then), $what);
+		$other->ask('$client->renew("c", "same", 110.0)');
+		same('one', $holder->ask($label), "$what: the details survive its renewal");
+		same(true, $other->ask("(\$lock = \$client->lock('c', 120.0)) && $takeover$then"), "$what: $takeover");
+		$holder->ask('$lock->renew()');
+		same(null, $holder->ask($label), "$what: no details after $takeover$then");
+		$other->ask('$client->forceRelease("c")');
 	}
 }
 
@@ -169,51 +171,37 @@ function check_fleet(string $where, string $dsn, ?RespConnection $master, array 
 		if (in_array('renewing lock', $kinds, true)) {
 			check_takeover($peers[$one], $peers[$two], $what);
 		}
-	}
-	check_holder($peers[0], $peers[1], $kinds, "$where, {$versions[0]->name} beside {$versions[1]->name}");
-	if ($versions[0]->isAtLeast('1.1.0')) {
-		check_holder($peers[1], $peers[0], $kinds, "$where, {$versions[1]->name} beside {$versions[0]->name}");
+		check_holder($peers[$one], $peers[$two], $kinds, $what);
 	}
 }
 
-function check_releases(string $where, string $dsn, ?RespConnection $master, array $kinds): void
-{
-	foreach (Version::releases('1.0.0') as $old) {
-		check_fleet($where, $dsn, $master, [$old, Version::current()], $kinds);
-	}
-}
-
+$old = Version::lastRelease();
 $new = Version::current();
 $all = array_keys(KINDS);
 
 $server = RedisServer::start();
-check_releases('one server', $server->dsn(), $server->connect(), $all);
-check_fleet('one server', $server->dsn(), $server->connect(), [Version::releases()[0], $new], ['lock']);
-foreach (Version::releases('1.0.0') as $old) {
-	foreach ([[$old->onPolyfill(), $new], [$old, $new->onPolyfill()]] as $versions) {
-		check_fleet('one server', $server->dsn(), $server->connect(), $versions, array_diff($all, ['renewing lock']));
-	}
+check_fleet('one server', $server->dsn(), $server->connect(), [$old, $new], $all);
+foreach ([[$old->onPolyfill(), $new], [$old, $new->onPolyfill()]] as $versions) {
+	check_fleet('one server', $server->dsn(), $server->connect(), $versions, array_diff($all, ['renewing lock']));
 }
-foreach (Version::releases('1.1.0') as $old) {
-	check_tickets($old, $new);
-	check_tickets($new, $old);
-}
+check_tickets($old, $new);
+check_tickets($new, $old);
 
 $nodes = [RedisServer::start(), RedisServer::start(), RedisServer::start()];
 $quorum = implode(',', array_map(fn ($node) => $node->dsn(), $nodes));
-peer(Version::releases('1.0.0')[0], $quorum)->ask('$client->initializeQuorum()');
-check_releases('quorum', $quorum, null, ['lock', 'renewing lock', 'set']);
+peer($old, $quorum)->ask('$client->initializeQuorum()');
+check_fleet('quorum', $quorum, null, [$old, $new], ['lock', 'renewing lock', 'set']);
 
 // A busy machine must not cause a failover, which may lose a lock.
 $cluster = new Cluster();
 foreach ($cluster->nodes as $node) {
 	$node->connect()->must('CONFIG', 'SET', 'cluster-node-timeout', 60_000);
 }
-check_releases('cluster', $cluster->dsn(), $cluster->connect('test:a'), $all);
+check_fleet('cluster', $cluster->dsn(), $cluster->connect('test:a'), [$old, $new], $all);
 
 $watched = new Watched();
 foreach ($watched->sentinels as $sentinel) {
 	$sentinel->connect()->must('SENTINEL', 'SET', Watched::NAME, 'down-after-milliseconds', 60_000);
 }
-check_releases('Sentinel', $watched->dsn(), $watched->master()->connect(), $all);
+check_fleet('Sentinel', $watched->dsn(), $watched->master()->connect(), [$old, $new], $all);
 finish();

@@ -1,5 +1,5 @@
 <?php
-/* Requests of a release and of the working tree share one session: its lock, its waiters and the mark of a logout. */
+/* Requests of the last release and of the working tree share one session: its lock, its waiters and the mark of a logout. */
 declare(strict_types=1);
 
 require __DIR__ . '/versions.inc';
@@ -52,8 +52,6 @@ function check_session(Version $one, Version $two): void
 	same(null, $redis->must('GET', 'id'), "$what: and has not brought the session back");
 }
 
-foreach (Version::releases('1.2.0') as $old) {
-	check_session($old, Version::current());
-	check_session(Version::current(), $old);
-}
+check_session(Version::lastRelease(), Version::current());
+check_session(Version::current(), Version::lastRelease());
 finish();

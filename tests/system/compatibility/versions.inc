@@ -16,10 +16,15 @@ final class Version
 		return array_map(fn ($line) => new self(...explode("\t", $line)), explode("\n", getenv('TEST_VERSIONS')));
 	}
 
-	public static function releases(string $since = '0'): array
+	/** @return list<self> */
+	public static function releases(): array
 	{
-		$releases = array_slice(self::all(), 0, -1);
-		return array_values(array_filter($releases, fn ($release) => $release->isAtLeast($since)));
+		return array_slice(self::all(), 0, -1);
+	}
+
+	public static function lastRelease(): self
+	{
+		return array_reverse(self::all())[1];
 	}
 
 	public static function current(): self

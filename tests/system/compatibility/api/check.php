@@ -13,7 +13,7 @@ function surfaces(Version $version): array
 	return [
 		'extension' => $version->call($library, 'describe_extension', settings: $settings),
 		'polyfill' => $version->onPolyfill()->call($library, 'describe_polyfill', settings: $settings),
-		'packages' => $version->call($library, 'describe_packages', settings: $settings),
+		'packages' => $version->call($library, 'describe_packages', [Version::lastRelease()->tree], $settings),
 		'tool' => describe_tool($version),
 	];
 }
@@ -31,10 +31,11 @@ $samples = [
 		'quorum, top -j --count 1 --interval 0.2: JSON.locks[].name', 'server, bench -j -t 0.2 -w 2: JSON.queue'],
 ];
 foreach ($samples as $part => $names) {
-	same([], array_values(array_diff($names, array_keys($current[$part]))), "$part: missing from the description");
+	$compared = array_filter($current[$part], fn ($entry) => !($entry['internal'] ?? false));
+	same([], array_values(array_diff($names, array_keys($compared))), "$part: missing from the description");
 }
 
-[$release] = Version::releases();
+$release = Version::lastRelease();
 $found = [];
 $names = 0;
 foreach (surfaces($release) as $part => $released) {

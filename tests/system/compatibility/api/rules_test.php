@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 require __DIR__ . '/../versions.inc';
 require __DIR__ . '/classes.inc';
+require __DIR__ . '/manual.inc';
 require __DIR__ . '/rules.inc';
 
 function surface_of(string $code): array
@@ -50,4 +51,14 @@ foreach ($cases as [$code, $from, $to, $expected]) {
 	$changed = str_replace($from, $to, $code);
 	same((array) $expected, breaks(surface_of($code), surface_of($changed)), $changed);
 }
+
+// Only what the manual shows can break.
+$manual = new Manual("Store. Call `new A()`, `f(1)` and `B`.\n```php\nuse RedisLock\\C;\nuse Other\\D;\n```");
+$internal = "/**\n * @internal\n */";
+$classes = [['A', '', true], ['B', $internal, false], ['C', $internal, true], ['D', '', false], ['Store', '', false]];
+foreach ($classes as [$name, $source, $isShown]) {
+	same($isShown, $manual->showsClass("RedisLock\\$name", $source), "the class $name");
+}
+$shown = $manual->narrow('A', surface_of('final class A { const F = 1; function f() {} function g() {} }'));
+same(['A::f(): is gone'], breaks($shown, surface_of('final class A {}')), 'a documented member');
 finish();

@@ -70,11 +70,8 @@ function describe_tool(Version $version): array
 			'run -j held true', 'run -E 9 held true', 'run -j -v job sh -c "exit 7"', 'run other /nonexistent',
 			'run variables printenv REDISLOCK_NAME REDISLOCK_FENCE', 'doctor -j -v', 'release -j held --token wrong',
 			'release -j held --token token', 'release -j forced --force --yes',
+			'run --at-least 100 cron true', 'run -j cron true', 'inspect -j cron', 'ls -j cron',
 		]);
-		if ($version->isAtLeast('1.1.0')) {
-			$runs = ['run --at-least 100 cron true', 'run -j cron true', 'inspect -j cron', 'ls -j cron'];
-			$surface += describe_runs($version, $label, $servers, $runs);
-		}
 	}
 	$server->client(timeout: 20.0)->semaphore('permits', 2, 120.0, autoRelease: false)->acquire();
 	$runs = ['ls -j permits', 'inspect -j permits', 'bench -j -t 0.2 -w 2', 'inspect -j', 'unknown', '--version'];

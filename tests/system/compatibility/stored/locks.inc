@@ -10,6 +10,10 @@ function write(string $socket): array
 		$lock = $client->lock($name, 600.0);
 		$written['held'][] = [bin2hex($name), $lock->acquire(), $lock->detach()];
 	}
+	// An attach() leaves a record beside the lock.
+	$client->lock('attached', 600.0, false)->acquire(token: 'chosen');
+	$heir = $client->lock('attached', 600.0);
+	$written['held'][] = [bin2hex('attached'), $heir->attach('chosen'), $heir->detach()];
 	// Fences follow the server's clock. Only one that is ahead of it shows that the stored fence is read.
 	$client->lock('free')->synchronized(fn () => null);
 	$redis = new RespConnection("unix://$socket");

@@ -1,5 +1,5 @@
 <?php
-/* The ids of once(). Since 1.4.0 an id can lack a fence or have a mark, and a worker of 1.3.0 skips those too. */
+/* The ids of once(). Since 1.4.0 an id can lack a fence or have a mark. */
 declare(strict_types=1);
 
 use Illuminate\Contracts\Queue\ShouldQueue;
@@ -115,11 +115,9 @@ function read(string $socket, array $written): void
 	start($socket, $database);
 	same(0, Artisan::call('redislock:clean-up'), 'the clean-up accepts the rows');
 	foreach (['fenced', 'released', 'gave up', 'resolved', 'without a lock', 'new'] as $id) {
-		if (class_exists(Once::class) && in_array($id, $unfinished, true)) {
+		if (in_array($id, $unfinished, true)) {
 			throws(UnfinishedException::class, static fn () => withoutLock($id), "the mark of $id is read");
-			if (!resolveMark($id)) {
-				continue;
-			}
+			resolveMark($id);
 		}
 		dispatch_sync(new Booking($id));
 		withoutLock($id);

@@ -1,5 +1,5 @@
 <?php
-/* An initialized quorum with a held lock. */
+/* An initialized quorum with held locks. */
 declare(strict_types=1);
 
 function quorum(string $sockets): RedisLock\Client
@@ -10,15 +10,21 @@ function quorum(string $sockets): RedisLock\Client
 function write(string $sockets): array
 {
 	quorum($sockets)->initializeQuorum();
-	$lock = quorum($sockets)->lock('held', 60.0);
-	return [$lock->acquire(), $lock->detach()];
+	$written = [];
+	foreach (['random token' => null, 'chosen token' => 'worker'] as $name => $token) {
+		$lock = quorum($sockets)->lock($name, 100.0);
+		$written[$name] = [$lock->acquire(token: $token), $lock->detach()];
+	}
+	return $written;
 }
 
 function read(string $sockets, array $written): void
 {
-	[$fence, $token] = $written;
-	$lock = quorum($sockets)->lock('held', 60.0);
-	same(null, $lock->acquire(), 'the lock excludes others');
-	check($lock->attach($token) > $fence && $lock->renew() && $lock->release(), 'it is taken over');
-	check($lock->acquire(10.0) > $fence, 'the quorum needs no second initialization');
+	foreach ($written as $name => [$fence, $token]) {
+		$lock = quorum($sockets)->lock($name, 100.0);
+		same(null, $lock->acquire(), "$name: the lock excludes others");
+		same(true, quorum($sockets)->renew($name, $token, 110.0), "$name: it is renewed by its token");
+		check($lock->attach($token) > $fence && $lock->renew() && $lock->release(), "$name: it is taken over");
+		check($lock->acquire(10.0) > $fence, "$name: the quorum needs no second initialization");
+	}
 }

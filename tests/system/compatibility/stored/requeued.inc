@@ -20,7 +20,7 @@ final class WaitingJob implements ShouldQueue
 {
 	use Queueable;
 
-	/** Version 1.9.3 uses the first for the held lock. */
+	/** A writer may use up the first for the held lock. */
 	public int $tries = 2;
 
 	public function __construct(private string $form)
@@ -41,35 +41,44 @@ function start(string $socket, string $database): void
 	]);
 }
 
-function write(string $socket): string
+/** @return array{string, list<string>} the database, and the forms of Fenced that this version has */
+function write(string $socket): array
 {
 	start($socket, $database = tempnam(getenv('TEST_WORK'), 'runs'));
 	Schema::create(DB::getPdo());
 	DB::statement('CREATE TABLE runs (form text)');
-	$forms = [
-		'atMost' => (new Fenced('slots'))->atMost(1),
+	$holdsSlot = method_exists(Fenced::class, 'run');
+	$writes = method_exists(Fenced::class, 'writes');
+	$forms = array_filter([
+		'atMost' => $holdsSlot ? (new Fenced('slots'))->atMost(1) : null,
 		'plain' => new Fenced('a'),
-		'waitFor' => Fenced::writes('a')->waitFor(0),
-		'writes' => Fenced::writes('a'),
-	];
+		'waitFor' => $writes ? Fenced::writes('a')->waitFor(0) : null,
+		'writes' => $writes ? Fenced::writes('a') : null,
+	]);
 	$lock = Cache::lock('a', 600);
 	same(true, $lock->get(), 'acquired');
-	(new Fenced('slots'))->atMost(1)->run(static function () use ($forms): void {
+	$requeue = static function () use ($forms): void {
 		foreach ($forms as $form => $fenced) {
 			dispatch((new WaitingJob($form))->through([$fenced->releaseAfter(600, 600)]));
 			Artisan::call('queue:work', ['--once' => true, '--sleep' => 0]);
 		}
-	});
-	same([4, 0], [Queue::size(), DB::table('runs')->count()], 'the jobs wait');
+	};
+	if ($holdsSlot) {
+		(new Fenced('slots'))->atMost(1)->run($requeue);
+	} else {
+		$requeue();
+	}
+	same([count($forms), 0], [Queue::size(), DB::table('runs')->count()], 'the jobs wait');
 	$lock->release();
-	return $database;
+	return [$database, array_keys($forms)];
 }
 
-function read(string $socket, string $database): void
+function read(string $socket, array $written): void
 {
+	[$database, $forms] = $written;
 	start($socket, $database);
 	Carbon::setTestNow(Carbon::now()->addSeconds(700));
 	Artisan::call('queue:work', ['--stop-when-empty' => true, '--sleep' => 0]);
 	$runs = DB::table('runs')->orderBy('form')->pluck('form')->all();
-	same([['atMost', 'plain', 'waitFor', 'writes'], 0], [$runs, Queue::size()], 'each job has run once');
+	same([$forms, 0], [$runs, Queue::size()], 'each job has run once');
 }
