@@ -5,7 +5,6 @@ namespace RedisLock\Tool\Redis;
 
 use RedisLock\Client;
 use RedisLock\Internal;
-use RedisLock\Tool\OldExtension;
 use RedisLock\Tool\Support\Arguments;
 use RedisLock\Tool\Support\Output;
 use RedisLock\Tool\Support\Terminal;
