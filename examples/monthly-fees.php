@@ -2,7 +2,6 @@
 
 /*
  * Charges each wallet once for a month, even if the command is killed and run again.
- * See docs/callbacks.md#a-loop-over-many-rows.
  *
  * It requires redislock/pdo. All other code that changes a wallet must use the same lock name and FenceGuard.
  */

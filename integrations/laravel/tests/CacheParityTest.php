@@ -72,9 +72,9 @@ final class CacheParityTest extends ParityTestCase
 	public function testLeasesWithoutAnEnd(): void
 	{
 		$days = fn (int $seconds) => Cache::lock("a$seconds", $seconds)->get() ? $this->days("a$seconds") : 'held';
-		$this->assertDiffers('a lease of 0', null, 1, fn () => $days(0));
+		$this->assertDiffers('a TTL of 0', null, 1, fn () => $days(0));
 		$negative = fn () => self::attempt(fn () => $days(-1));
-		$this->assertDiffers('a negative lease', null, 'InvalidArgumentException', $negative);
+		$this->assertDiffers('a negative TTL', null, 'InvalidArgumentException', $negative);
 	}
 
 	public function testAnOutage(): void

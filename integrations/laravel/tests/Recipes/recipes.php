@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-// The recipes of docs/laravel-reference.md. DocsTest compares the page with this file, and RecipesTest runs it.
+// The recipes of the Laravel pages. DocsTest compares the pages with this file, and RecipesTest runs it.
 
 namespace RedisLock\Laravel\Tests\Recipes;
 
