@@ -38,13 +38,22 @@ function copy_tool(string $folder): string
 	return "$folder/bin/redislock";
 }
 
+/** Lets this process use the tool's classes. */
+function load_tool_classes(): void
+{
+	spl_autoload_register(function (string $class): void {
+		if (str_starts_with($class, 'RedisLock\\Tool\\')) {
+			require tool_classes() . strtr(substr($class, strlen('RedisLock\\Tool')), '\\', '/') . '.php';
+		}
+	});
+}
+
 /** The server of a DSN as the tool reaches it, in this process. */
 function tool_node(string $dsn, float $timeout = 30.0): RedisLock\Tool\Redis\Node
 {
-	foreach (['Masters', 'Node', 'NoAnswer', 'RespError'] as $class) {
-		require_once tool_classes() . "/$class.php";
-	}
-	return (new RedisLock\Tool\Redis\Masters(new RedisLock\Client($dsn, connectTimeout: 30.0, timeout: $timeout)))->given[0];
+	load_tool_classes();
+	$client = new RedisLock\Client($dsn, connectTimeout: 30.0, timeout: $timeout);
+	return (new RedisLock\Tool\Redis\Masters($client))->given[0];
 }
 
 /** The tool while it runs. What it prints is read line by line; who never prints one is ended by the test's time limit. */

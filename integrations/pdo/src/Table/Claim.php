@@ -3,7 +3,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Table;
 
-use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
 use ValueError;
 
