@@ -2,11 +2,14 @@
 /* Loads the frameworks, and the packages of the tree in TEST_TREE as their composer.json describes them. */
 declare(strict_types=1);
 
-/** The composer.json of each package, by its folder. */
+/** The composer.json of each package, by its folder. TEST_POLYFILL_TREE may name another tree for the polyfill. */
 function package_manifests(): array
 {
 	$manifests = [];
 	foreach (glob(getenv('TEST_TREE') . '/{integrations/*,stubs}/composer.json', GLOB_BRACE) as $file) {
+		if (getenv('TEST_POLYFILL_TREE') && basename(dirname($file)) === 'polyfill') {
+			$file = getenv('TEST_POLYFILL_TREE') . '/integrations/polyfill/composer.json';
+		}
 		$manifests[dirname($file)] = json_decode(file_get_contents($file), true, flags: JSON_THROW_ON_ERROR);
 	}
 	return $manifests;

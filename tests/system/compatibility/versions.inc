@@ -6,8 +6,12 @@ require_once __DIR__ . '/../../php/include/process.inc';
 
 final class Version
 {
-	private function __construct(public string $name, public string $tree, private ?string $extension)
-	{
+	private function __construct(
+		public string $name,
+		public string $tree,
+		private ?string $extension,
+		private ?string $polyfillTree = null,
+	) {
 	}
 
 	/** @return list<self> oldest first, the working tree last */
@@ -43,6 +47,12 @@ final class Version
 		return new self("$this->name on the polyfill", $this->tree, null);
 	}
 
+	/** These packages, on the other version's extension or polyfill. */
+	public function withLocksOf(self $other): self
+	{
+		return new self("$this->name with $other->name", $this->tree, $other->extension, $other->tree);
+	}
+
 	public function phpOptions(): string
 	{
 		$extension = $this->extension === null ? '' : ' -d ' . escapeshellarg("extension=$this->extension");
@@ -54,6 +64,7 @@ final class Version
 	{
 		putenv('TEST_PHP_EXTRA_ARGS=' . $this->phpOptions());
 		putenv("TEST_TREE=$this->tree");
+		putenv("TEST_POLYFILL_TREE=$this->polyfillTree");
 		return new Worker('require ' . var_export(__DIR__ . '/autoload.inc', true) . "; $code", $argument, $settings);
 	}
 
