@@ -10,8 +10,7 @@ require __DIR__ . '/skipif.inc';
 namespace RedisLock\Tool;
 
 require __DIR__ . '/scene.inc';
-require_once tool_classes() . '/Job.php';
-require_once tool_classes() . '/Lease.php';
+load_tool_classes();
 
 function file_get_contents(string $path): string|false
 {
