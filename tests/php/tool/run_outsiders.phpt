@@ -7,7 +7,7 @@ redislock
 require __DIR__ . '/skipif.inc';
 --FILE--
 <?php
-namespace RedisLock\Tool;
+namespace RedisLock\Tool\Run;
 
 require __DIR__ . '/scene.inc';
 load_tool_classes();
