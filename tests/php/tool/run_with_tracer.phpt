@@ -10,7 +10,7 @@ require __DIR__ . '/tool.inc';
 
 // The CLI's unqualified call finds this function first, which saves building an extension named ddtrace.
 $tracer = tmpfile();
-fwrite($tracer, '<?php namespace RedisLock\Tool;
+fwrite($tracer, '<?php namespace RedisLock\Tool\Run;
 	function extension_loaded(string $name): bool { return $name === "ddtrace" || \extension_loaded($name); }');
 $status = function (array $settings): int {
 	$tool = new Tool(['run', 'job', 'sh', '-c', 'echo started; exec sleep 300'], settings: $settings);
