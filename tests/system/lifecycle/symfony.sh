@@ -21,5 +21,4 @@ is_drained() { [ "$(sql 'SELECT count(*) FROM messenger_messages')" -eq 0 ]; }
 before_update() { :; }
 after_update() { :; }
 
-# The last release's container does not fit the new classes, which is why a deployment deletes the cached files.
 check_upgrade() { :; }

@@ -12,7 +12,7 @@ function write(string $sockets): array
 	quorum($sockets)->initializeQuorum();
 	$written = [];
 	foreach (['random token' => null, 'chosen token' => 'worker'] as $name => $token) {
-		$lock = quorum($sockets)->lock($name, 100.0);
+		$lock = quorum($sockets)->lock($name, 60.0);
 		$written[$name] = [$lock->acquire(token: $token), $lock->detach()];
 	}
 	return $written;
