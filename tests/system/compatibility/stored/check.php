@@ -22,7 +22,7 @@ const PARTS = [
 	'quorum_copy' => '1.2.0',
 	'fence_by_prefix' => '1.2.0',
 	'once' => '1.3.0',
-	'skipped_event' => '1.6.0',
+	'skipped_event' => '1.6.1',
 ];
 
 function check_stored(string $part, Version $writer, Version $reader): void
