@@ -10,7 +10,7 @@ use RedisLock\Common\Console\Sources;
 use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Config\ConfigReports;
-use RedisLock\Laravel\Jobs\JobReports;
+use RedisLock\Laravel\Locking\WorkReports;
 use RedisLock\Laravel\Queue\WorkerTimeout;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Tasks\TaskReports;
@@ -79,7 +79,7 @@ final class IgnoredCheck
 		}
 		$mayHaveTimeout = preg_match('/\$timeout\b|\bTimeout\(|\bextends\b/', $code) === 1;
 		if ($isJob && !$mayHaveTimeout && !WorkerTimeout::isEnforced() && !Environment::isDevelopment()) {
-			$reports[] = JobReports::unenforcedTimeout($job);
+			$reports[] = WorkReports::unenforcedTimeout($job);
 		}
 		return $reports;
 	}

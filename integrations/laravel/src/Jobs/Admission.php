@@ -3,12 +3,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Jobs;
 
+use Closure;
 use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Facades\Log;
 use RedisLock\Common\Support\Holder;
 use RedisLock\Common\Support\Printable;
-use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Events\FencedJobSkipped;
 use RedisLock\Laravel\Locking\Terms;
@@ -23,7 +23,6 @@ use RedisLock\Laravel\Requeueing\Parking;
 use RedisLock\Laravel\Requeueing\Redelivery;
 use RedisLock\Laravel\Requeueing\Requeue;
 use RedisLock\Laravel\Support\Rescue;
-use RedisLock\Mutex;
 
 /**
  * Decides whether a delivered job runs now. One that does not is parked, requeued, dropped or failed.
@@ -33,9 +32,9 @@ use RedisLock\Mutex;
  * 2. Is its work still to do? settleIfDone().
  * 3. Are its models current? Or else settleWithoutReload().
  *
- * Parking chooses how long the worker waits, Requeue returns the job, and Queue/Contention decides whether that uses a
- * try. A job that has started fails by its own exception, by a lost lock (Attempt) or by a flagged ID
- * (Once/UnfinishedWork).
+ * Parking chooses how long the worker waits, Requeue returns the job, and Contention decides whether that uses a
+ * try. A job that has started fails by its own exception, by a lost lock (Locking/GuardedRun) or by a flagged
+ * ID (Once/UnfinishedWork).
  *
  * @internal
  */
@@ -63,30 +62,30 @@ final class Admission
 		$this->redelivery = $store !== null && $terms->dropsIfHeld ? Redelivery::of($job->job ?? null, $store) : null;
 	}
 
-	/** @return Contention|null null: going back to the queue uses a try */
-	public static function contentionOf(mixed $queued, Terms $terms): ?Contention
+	/**
+	 * @param array<mixed> $payload that of the queued job
+	 * @return Contention|null null: going back to the queue uses a try
+	 */
+	public static function contentionOf(mixed $queued, Terms $terms, array $payload): ?Contention
 	{
 		if (!$terms->dropsIfHeld && $terms->requeueFor !== null) {
-			return Contention::of($queued, $terms->requeueFor);
+			return Contention::of($queued, $terms->requeueFor, $payload);
 		}
-		return Contention::byDefault($queued);
+		return Contention::byDefault($queued, $payload);
 	}
 
-	public function acquire(Mutex|LocalFence $lock, float $wait): bool
+	/** @param Closure(float): ?int $acquire waits that many seconds for the lock */
+	public function acquire(Closure $acquire, float $wait): bool
 	{
-		$store = $this->store;
-		$parking = $this->parking;
-		$try = static fn (float $wait): ?int => $lock->acquire($wait);
-		$acquire = $store === null ? $try : static fn (float $wait): ?int => $store->retry()->acquire($try, $wait);
 		$fence = null;
 		if ($wait > 0 && $this->mayHaveQueuedModels()) {
 			// Only a first try without a wait tells whether another holder came in between.
 			$fence = $acquire(0.0);
 			$this->hasWaited = $fence === null;
 		}
-		$fence ??= $parking === null ? $acquire($wait) : $parking->acquire($acquire, $wait);
+		$fence ??= $this->parking === null ? $acquire($wait) : $this->parking->acquire($acquire, $wait);
 		if ($fence !== null) {
-			$parking?->acquired();
+			$this->parking?->acquired();
 		}
 		return $fence !== null;
 	}

@@ -6,47 +6,94 @@ namespace RedisLock\Laravel\Locking;
 
 use Closure;
 use Illuminate\Database\Connection;
-use Illuminate\Queue\Jobs\SyncJob;
 use LogicException;
 use PDOException;
 use RedisLock\Common\Support\Callbacks;
 use RedisLock\Common\Support\Printable;
+use RedisLock\FailureException;
+use RedisLock\Laravel\Queue\Caller;
+use RedisLock\Laravel\Queue\JobLabel;
+use RedisLock\Laravel\Queue\JobRun;
+use RedisLock\Laravel\Queue\WorkerTimeout;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Laravel\Support\LostWithoutExtension;
+use RedisLock\Laravel\Support\Reporter;
 use RedisLock\Laravel\Writes\ConnectionName;
 use RedisLock\LostException;
 use RedisLock\NotAcquiredException;
 use Throwable;
 
 /**
- * Stands in for a synchronous job while Fenced::run() calls its callback. It is never dispatched, so no fake of the
- * bus or the queue can swallow it.
+ * The callback of Fenced::run() or of a route. It has no queue, so each outcome goes to its caller.
  *
  * @internal
  */
 final class Callback
 {
-	/** Gives the lock its label, and the time limit of a synchronous job. */
-	public readonly SyncJob $job;
+	private readonly string $label;
 
-	public readonly string $label;
-
-	/** Whether a checkpoint has thrown into the callback, which may have replaced that exception with its own. */
-	public bool $wasStopped = false;
-
-	/** Whether the lock was no longer held when the callback ended, even if only its release has shown that. */
-	public bool $hasLostLock = false;
-
-	/** @param (Closure(object, SyncJob, string): void)|null $onReentry settles inner work that needs the same lock */
+	/** @param (Closure(string, object|null): void)|null $onReentry as for Work::ofCallback() */
 	public function __construct(
 		private readonly Closure $callback,
 		?string $label = null,
-		public readonly ?Closure $onReentry = null,
+		private readonly ?Closure $onReentry = null,
 	) {
 		$this->label = $label ?? Callbacks::label($callback);
-		$payload = json_encode(['displayName' => $this->label], JSON_INVALID_UTF8_SUBSTITUTE);
-		$this->job = new SyncJob(app(), (string) $payload, 'sync', 'sync');
 		LostWithoutExtension::provide();
+	}
+
+	/** @param Closure(): float $minHold asked after the callback, which may call holdAtLeast() while it runs */
+	public function run(Terms $terms, Closure $minHold): mixed
+	{
+		self::refuseOpenTransaction($terms->fencedConnections());
+		JobRun::recordWorker(new Caller());
+		$work = Work::ofCallback($this->label, $this->onReentry);
+		$limit = TimeLimit::ofCallback(app(WorkerTimeout::class));
+		$run = new LockedRun($work, $terms, $limit, JobLabel::ofCallback($this->label));
+		$hold = 0.0;
+		try {
+			try {
+				self::acquire($run, $work, $terms);
+				$result = $this->fence($run, $terms);
+				$hold = $minHold();
+				return $result;
+			} finally {
+				$run->release($hold);
+			}
+		} catch (Throwable $problem) {
+			throw self::exceptionForCaller($problem, $run, $terms->name);
+		}
+	}
+
+	public function __invoke(): mixed
+	{
+		$result = ($this->callback)();
+		Callbacks::refuseGenerator($result);
+		return $result;
+	}
+
+	private static function acquire(LockedRun $run, Work $work, Terms $terms): void
+	{
+		$onReentry = $run->onReentry();
+		if ($run->acquire($onReentry === null ? $run->wait : 0.0) !== null) {
+			return;
+		}
+		if ($onReentry !== null) {
+			$onReentry($terms->name, null);
+		}
+		WorkReports::checkRefusal($work, $terms, $run->wait);
+		throw Busy::ofCallback($terms);
+	}
+
+	private function fence(LockedRun $run, Terms $terms): mixed
+	{
+		try {
+			// A callback that asks for fenced writes has no retry, and would pay for the check in each request.
+			return $run->fence($this(...), checksTable: $terms->fencesByDefault());
+		} catch (NotAcquiredException | FailureException $problem) {
+			Callbacks::warnOfInnerLock($this->label, $run->claim, $problem, Reporter::warn(...));
+			throw $problem;
+		}
 	}
 
 	/**
@@ -55,7 +102,7 @@ final class Callback
 	 *
 	 * @param list<string> $connections
 	 */
-	public static function refuseOpenTransaction(array $connections): void
+	private static function refuseOpenTransaction(array $connections): void
 	{
 		foreach (DatabaseConnections::open() as $name => $db) {
 			if (self::hasOwnTransaction($db) && in_array(ConnectionName::of($db), $connections, true)) {
@@ -67,35 +114,12 @@ final class Callback
 		}
 	}
 
-	/** Tells the caller what a held lock means for it. */
-	public static function outcomeIfHeld(): string
-	{
-		return class_exists(NotAcquiredException::class)
-			? 'The callback has not run'
-			: 'The callback has not run, and NotAcquiredException only exists with the extension or redislock/polyfill';
-	}
-
-	/** Whether the exception stands for a held lock. Without the extension, only its message tells. */
-	public static function isRefusal(Throwable $problem): bool
-	{
-		return class_exists(NotAcquiredException::class)
-			? $problem instanceof NotAcquiredException
-			: str_contains($problem->getMessage(), self::outcomeIfHeld());
-	}
-
-	public function __invoke(): mixed
-	{
-		$result = ($this->callback)();
-		Callbacks::refuseGenerator($result);
-		return $result;
-	}
-
 	/** Returns a LostException if a loss has caused the problem, and otherwise the problem itself. */
-	public function exceptionForCaller(Throwable $problem, string $lock): Throwable
+	private static function exceptionForCaller(Throwable $problem, LockedRun $run, string $lock): Throwable
 	{
 		$loss = Callbacks::findLoss($problem);
 		// The database may report a loss as an error of its own, such as a conflict with the next holder's write.
-		if ($loss === null && ($this->wasStopped || ($this->hasLostLock && self::isFromDatabase($problem)))) {
+		if ($loss === null && ($run->wasStopped() || ($run->hasLostLock && self::isFromDatabase($problem)))) {
 			$message = Printable::text("The lock \"$lock\" was lost while the callback ran");
 			return new LostException($message, 0, $problem);
 		}

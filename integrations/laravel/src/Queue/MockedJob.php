@@ -7,8 +7,6 @@ namespace RedisLock\Laravel\Queue;
 use BadMethodCallException;
 use Closure;
 use Illuminate\Queue\Jobs\Job;
-use Mockery\MockInterface;
-use PHPUnit\Framework\MockObject\Stub;
 
 /**
  * An application's test can give its job a mock of the queue's job. That mock may expect only release(), which is all
@@ -18,12 +16,6 @@ use PHPUnit\Framework\MockObject\Stub;
  */
 final class MockedJob
 {
-	public static function is(mixed $queued): bool
-	{
-		// @phpstan-ignore class.notFound, class.notFound (only an application's tests have these packages)
-		return $queued instanceof MockInterface || $queued instanceof Stub;
-	}
-
 	/** Returns null unless the argument is one of Laravel's queue jobs, or a mock that is set up to answer like one. */
 	public static function filter(mixed $queued): ?Job
 	{

@@ -12,8 +12,8 @@ use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Carbon;
 use LogicException;
-use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\Laravel\Queue\QueuedJobs;
+use RedisLock\Laravel\Support\Mock;
 use ReflectionProperty;
 
 /**
@@ -51,9 +51,12 @@ final class Contention
 	/** The job has had its lock, and went back only to get current models. So dontRelease() must not drop it. */
 	public bool $hadLock;
 
-	private function __construct(public readonly RedisJob|DatabaseJob $job, private readonly int $seconds)
-	{
-		$payload = $job->payload();
+	/** @param array<mixed> $payload */
+	private function __construct(
+		public readonly RedisJob|DatabaseJob $job,
+		private readonly int $seconds,
+		array $payload,
+	) {
 		$record = $payload[self::FIELD] ?? null;
 		// Horizon's Retry fires no event. It queues a copy that names the job that it repeats.
 		$isCurrent = $record !== null && ($record[2] ?? null) === ($payload['retry_of'] ?? null);
@@ -61,12 +64,15 @@ final class Contention
 		$this->hadLock = $isCurrent && ($payload[self::HAD_LOCK] ?? false);
 	}
 
-	/** @return self|null null: the job is not in a real queue */
-	public static function of(mixed $job, int $seconds): ?self
+	/**
+	 * @param array<mixed> $payload the job's
+	 * @return self|null null: the job is not in a real queue
+	 */
+	public static function of(mixed $job, int $seconds, array $payload): ?self
 	{
 		return match (true) {
-			MockedJob::is($job) => null,
-			$job instanceof RedisJob, $job instanceof DatabaseJob => new self($job, $seconds),
+			Mock::is($job) => null,
+			$job instanceof RedisJob, $job instanceof DatabaseJob => new self($job, $seconds, $payload),
 			!$job instanceof Job, $job instanceof SyncJob, $job instanceof FakeJob => null,
 			default => throw new LogicException(sprintf(
 				'requeueFor() needs a redis or database queue, but the connection "%s" uses another driver. '
@@ -76,10 +82,14 @@ final class Contention
 		};
 	}
 
-	/** For a job without requeueFor(). */
-	public static function byDefault(mixed $job): ?self
+	/**
+	 * For a job without requeueFor().
+	 *
+	 * @param array<mixed>|null $payload the job's, if the caller has decoded it
+	 */
+	public static function byDefault(mixed $job, ?array $payload = null): ?self
 	{
-		return self::knows($job) ? new self($job, self::DEFAULT_SECONDS) : null;
+		return self::knows($job) ? new self($job, self::DEFAULT_SECONDS, $payload ?? $job->payload()) : null;
 	}
 
 	/**

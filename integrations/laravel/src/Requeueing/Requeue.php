@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Requeueing;
 
 use Closure;
-use Exception;
 use Illuminate\Contracts\Queue\Job;
 use Illuminate\Queue\Events\JobAttempted;
 use Illuminate\Queue\Events\JobProcessed;
@@ -15,8 +14,7 @@ use Illuminate\Queue\Jobs\Job as BaseJob;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Carbon;
 use LogicException;
-use RedisLock\Common\Support\Printable;
-use RedisLock\Laravel\Cache\LiveLocks;
+use RedisLock\Laravel\Locking\Busy;
 use RedisLock\Laravel\Locking\Terms;
 use RedisLock\Laravel\Queue\Caller;
 use RedisLock\Laravel\Queue\JobLabel;
@@ -24,9 +22,7 @@ use RedisLock\Laravel\Queue\JobRun;
 use RedisLock\Laravel\Queue\JobsTable;
 use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\Laravel\Queue\QueuedJobs;
-use RedisLock\NotAcquiredException;
 use ReflectionMethod;
-use RuntimeException;
 
 /**
  * Releases a job back onto its queue, once Admission has decided that it does not run now.
@@ -57,8 +53,7 @@ final class Requeue
 				. 'so that it can be released back onto the queue when its lock is already held.');
 		}
 		if (!$isReleasable || !isset($job->job) || $job->job instanceof SyncJob) {
-			$outcome = 'This job is running synchronously, so it cannot be released back onto a queue';
-			throw self::notAcquired($this->terms, $outcome);
+			throw Busy::ofSynchronousJob($this->terms);
 		}
 		$delay = $this->delay((int) MockedJob::ask($job->attempts(...)), $contention);
 		if ($contention === null || $this->parking === null) {
@@ -72,22 +67,6 @@ final class Requeue
 			$delay = $this->refund($contention, $delay);
 			$this->whenSafe($contention->job, fn () => $this->release($contention, $delay));
 		}
-	}
-
-	/** Returns the exception for work whose lock is held, and which has no queue to return to. */
-	public static function notAcquired(Terms $terms, string $outcome): Exception
-	{
-		// Tests and local development may have neither the extension nor the polyfill.
-		$class = class_exists(NotAcquiredException::class) ? NotAcquiredException::class : RuntimeException::class;
-		$isOurs = $terms->limit === null && app(LiveLocks::class)->holds($terms->name);
-		return new $class(sprintf(
-			'The lock "%s" is held by %s. %s. Catch this exception, or use waitFor() to wait for a holder in another '
-				. 'process.%s',
-			Printable::text($terms->name),
-			$terms->limit === null ? app(LiveLocks::class)->holder($terms->name) : 'as many owners as atMost() allows',
-			$outcome,
-			$isOurs ? ' Locks are not re-entrant, so waiting cannot help if the caller is the holder.' : '',
-		));
 	}
 
 	/** For a job that has had its lock, and returns only so that Laravel restores its models again. */

@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Routing;
 
 use Closure;
-use RedisLock\Laravel\Locking\Callback;
+use RedisLock\Laravel\Locking\Busy;
 use Throwable;
 
 /**
@@ -45,7 +45,7 @@ final class AllLocks
 				return $this->nest([$first, ...$others], $wait, $round < 3 ? 0.0 : min($wait, self::PATIENCE), $work);
 			} catch (Throwable $problem) {
 				$wait = min($wait, $end - hrtime(true) / 1e9);
-				if (!Callback::isRefusal($problem) || !in_array($this->asked, $others, true) || $wait <= 0) {
+				if (!Busy::is($problem) || !in_array($this->asked, $others, true) || $wait <= 0) {
 					throw $problem;
 				}
 			}

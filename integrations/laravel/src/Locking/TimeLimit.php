@@ -2,16 +2,17 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Jobs;
+namespace RedisLock\Laravel\Locking;
 
-use Illuminate\Contracts\Config\Repository;
 use Illuminate\Queue\Jobs\Job;
 use Illuminate\Queue\Jobs\SyncJob;
+use Illuminate\Support\Facades\Config;
 use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\Laravel\Queue\WorkerTimeout;
+use RedisLock\Laravel\Support\Mock;
 
 /**
- * How long a healthy job may run. Its lock must last that long, and a job that hangs for longer must give it up.
+ * How long healthy work may run. Its lock must last that long, and work that hangs for longer must give it up.
  *
  * @internal
  */
@@ -31,24 +32,20 @@ final class TimeLimit
 	) {
 	}
 
-	/** It asks the job for its timeout only once, because a test's mock may count the calls. */
-	public static function of(?Job $queued, WorkerTimeout $worker, Repository $config): self
+	/** @param mixed $timeout the job's own, as for ofTimeout() */
+	public static function ofJob(?Job $queued, mixed $timeout, WorkerTimeout $worker): self
 	{
 		if ($queued === null) {
 			return new self();
 		}
-		$own = $queued->timeout();
 		$outer = $queued instanceof SyncJob ? MockedJob::filter($worker->job()) : null;
-		$ofOuter = $outer?->timeout();
-		$around = $outer === null ? null : $ofOuter ?? $worker->option;
-		$limit = $around === null ? self::ofJob($own, $worker) : self::ofSynchronousJob($own, $around, $worker);
-		if (WorkerTimeout::isEnforced() || MockedJob::is($queued)) {
-			return $limit;
-		}
-		$connection = ($outer ?? $queued)->getConnectionName();
-		$redelivery = (float) $config->get("queue.connections.$connection.retry_after", 0);
-		$isGuessed = !$limit->isOpen && $own === null && $ofOuter === null;
-		return new self($limit->timeout, $limit->isOpen, $redelivery, $isGuessed);
+		return self::of($queued, $timeout, $outer, $worker);
+	}
+
+	/** A callback has no timeout of its own, but the queued job around it may have one. */
+	public static function ofCallback(WorkerTimeout $worker): self
+	{
+		return self::of(null, null, MockedJob::filter($worker->job()), $worker);
 	}
 
 	/** Returns a limit that can only lengthen a lock, because it does not end the renewal. */
@@ -69,8 +66,23 @@ final class TimeLimit
 		return max($this->timeout > 0 ? $this->timeout + 1 : 0.0, $this->redelivery);
 	}
 
+	/** @param Job|null $outer the worker's job, if the work runs synchronously inside it */
+	private static function of(?Job $queued, mixed $own, ?Job $outer, WorkerTimeout $worker): self
+	{
+		$ofOuter = $outer?->timeout();
+		$around = $outer === null ? null : $ofOuter ?? $worker->option;
+		$limit = $around === null ? self::ofTimeout($own, $worker) : self::ofSynchronousJob($own, $around, $worker);
+		if (WorkerTimeout::isEnforced() || Mock::is($queued)) {
+			return $limit;
+		}
+		$connection = ($outer ?? $queued)?->getConnectionName();
+		$redelivery = $connection === null ? 0 : Config::get("queue.connections.$connection.retry_after", 0);
+		$isGuessed = !$limit->isOpen && $own === null && $ofOuter === null;
+		return new self($limit->timeout, $limit->isOpen, (float) $redelivery, $isGuessed);
+	}
+
 	/** @param mixed $timeout 0: there is no limit; null: the worker's --timeout applies. From env(), it is a string */
-	private static function ofJob(mixed $timeout, WorkerTimeout $worker): self
+	private static function ofTimeout(mixed $timeout, WorkerTimeout $worker): self
 	{
 		$seconds = (float) ($timeout ?? $worker->lastOption);
 		$isKnown = $timeout !== null || $worker->option !== null;
@@ -81,16 +93,16 @@ final class TimeLimit
 	/**
 	 * Laravel ignores the timeout of a synchronous job, and applies that of the queued job around it.
 	 *
-	 * @param mixed $own the job's own timeout, as for ofJob()
+	 * @param mixed $own the job's own timeout, as for ofTimeout()
 	 * @param mixed $around that of the queued job, which is known
 	 */
 	private static function ofSynchronousJob(mixed $own, mixed $around, WorkerTimeout $worker): self
 	{
 		if ($own === null && $around > 0 && $worker->willEndJob()) {
-			return self::ofJob($around, $worker);
+			return self::ofTimeout($around, $worker);
 		}
 		// The job may run for as long as either limit allows.
-		$alone = self::ofJob($own, $worker);
+		$alone = self::ofTimeout($own, $worker);
 		return new self(max($alone->timeout, (float) $around), isOpen: $alone->isOpen || $around <= 0);
 	}
 }

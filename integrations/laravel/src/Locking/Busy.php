@@ -1,0 +1,60 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Locking;
+
+use Exception;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Laravel\Cache\LiveLocks;
+use RedisLock\NotAcquiredException;
+use RuntimeException;
+use Throwable;
+
+/**
+ * The exception for work whose lock is held, and which has no queue to return to.
+ *
+ * @internal
+ */
+final class Busy
+{
+	public static function ofSynchronousJob(Terms $terms): Exception
+	{
+		return self::exception($terms, 'This job is running synchronously, so it cannot be released back onto a queue');
+	}
+
+	public static function ofCallback(Terms $terms): Exception
+	{
+		return self::exception($terms, self::outcomeOfCallback());
+	}
+
+	/** Whether the exception stands for a held lock. Without the extension, only a callback's message tells. */
+	public static function is(Throwable $problem): bool
+	{
+		return class_exists(NotAcquiredException::class)
+			? $problem instanceof NotAcquiredException
+			: str_contains($problem->getMessage(), self::outcomeOfCallback());
+	}
+
+	private static function outcomeOfCallback(): string
+	{
+		return class_exists(NotAcquiredException::class)
+			? 'The callback has not run'
+			: 'The callback has not run, and NotAcquiredException only exists with the extension or redislock/polyfill';
+	}
+
+	private static function exception(Terms $terms, string $outcome): Exception
+	{
+		// Tests and local development may have neither the extension nor the polyfill.
+		$class = class_exists(NotAcquiredException::class) ? NotAcquiredException::class : RuntimeException::class;
+		$isOurs = $terms->limit === null && app(LiveLocks::class)->holds($terms->name);
+		return new $class(sprintf(
+			'The lock "%s" is held by %s. %s. Catch this exception, or use waitFor() to wait for a holder in another '
+				. 'process.%s',
+			Printable::text($terms->name),
+			$terms->limit === null ? app(LiveLocks::class)->holder($terms->name) : 'as many owners as atMost() allows',
+			$outcome,
+			$isOurs ? ' Locks are not re-entrant, so waiting cannot help if the caller is the holder.' : '',
+		));
+	}
+}

@@ -1,0 +1,102 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Locking;
+
+use Illuminate\Cache\ArrayStore;
+use Illuminate\Cache\DatabaseStore;
+use Illuminate\Cache\FileStore;
+use InvalidArgumentException;
+use RedisLock\Common\Support\Capabilities;
+use RedisLock\Common\Support\Report;
+use RedisLock\GuardedMutex;
+use RedisLock\Laravel\Cache\LocalFence;
+use RedisLock\Laravel\Cache\LockStores;
+use RedisLock\Laravel\Cache\Store;
+use RedisLock\Laravel\Config\Extension;
+use RedisLock\Laravel\Config\Settings;
+use RedisLock\Laravel\Support\Environment;
+use RedisLock\Laravel\Support\Reporter;
+use ValueError;
+
+/**
+ * Creates a lock whose lease and renewal fit the time limit of its work.
+ *
+ * @internal
+ */
+final class LockPlan
+{
+	/** In seconds. */
+	public readonly float $lease;
+
+	private readonly bool $renews;
+
+	/** @param array<mixed> $settings config('redislock') */
+	public function __construct(
+		private readonly Work $work,
+		private readonly Terms $terms,
+		private readonly TimeLimit $limit,
+		private readonly array $settings,
+	) {
+		$this->renews = Capabilities::renews();
+		// A lease that does not renew itself has to last until the work must have ended.
+		$this->lease = $terms->lease ?? min(Extension::MAX_TTL, max(
+			(float) Settings::seconds('fenced.lease', $settings),
+			$this->renews ? 0 : $limit->wholeRun(),
+		));
+	}
+
+	/** @return array{GuardedMutex|LocalFence, Store|null} null: the lock is not in Redis */
+	public function lockAndStore(LockStores $stores, string $label): array
+	{
+		$terms = $this->terms;
+		$lease = $this->lease;
+		$renewFor = $this->renews ? min(Extension::MAX_TTL, $this->renewal()) : 0.0;
+		try {
+			$cache = $stores->find($terms->store);
+			$local = $stores->local($cache);
+			if ($local !== null) {
+				return [$this->localLock($local), null];
+			}
+			$made = $stores->lockAndStore($cache, $terms->store, $terms->name, $lease, $renewFor, $terms->limit, $label);
+		} catch (ValueError $problem) {
+			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);
+		}
+		if ($this->limit->isGuessed && !Environment::isDevelopment()) {
+			Reporter::log(WorkReports::unenforcedTimeout($this->work->name()));
+		}
+		return $made;
+	}
+
+	/** Seconds between two refreshes of a rotating password; INF: there is none. */
+	public function loginEvery(): float
+	{
+		return isset($this->settings['login']) && $this->renews ? min($this->lease, 60) : INF;
+	}
+
+	private function renewal(): float
+	{
+		if (!$this->limit->isOpen) {
+			return $this->limit->renewal($this->lease);
+		}
+		$forever = $this->lease + (float) Settings::seconds('forever', $this->settings);
+		return max($forever, $this->limit->renewal($this->lease));
+	}
+
+	private function localLock(ArrayStore|FileStore|DatabaseStore $store): LocalFence
+	{
+		$work = $this->work->kind;
+		Reporter::log(new Report(
+			'local-store',
+			'Fenced uses ' . class_basename($store) . ' for its locks because the environment is "local". '
+				. "These locks are not renewed, so they can expire while a $work is running. They only exclude "
+				. "{$work}s that share this store (with the array store, {$work}s in the same process)",
+			'For full protection, use a cache store with the "redislock" driver.',
+		));
+		// A callback gets the ordinary lease, because Ctrl-C in a command would otherwise block the lock for a day.
+		$isEndless = $this->limit->isOpen && $work === 'job';
+		$least = $isEndless ? Settings::forever() : (float) Settings::seconds('fenced.lease');
+		$lease = max($least, $this->limit->wholeRun());
+		return new LocalFence($store, $this->terms->name, $this->terms->lease ?? $lease, $this->terms->limit);
+	}
+}

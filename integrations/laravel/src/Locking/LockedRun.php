@@ -1,0 +1,191 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Locking;
+
+use Closure;
+use Illuminate\Support\Facades\Config;
+use RedisLock\GuardedMutex;
+use RedisLock\Laravel\Cache\Fences;
+use RedisLock\Laravel\Cache\LocalFence;
+use RedisLock\Laravel\Cache\LockStores;
+use RedisLock\Laravel\Cache\Store;
+use RedisLock\Laravel\Checkpoint\Checkpoints;
+use RedisLock\Laravel\Checkpoint\WorkerProcess;
+use RedisLock\Laravel\Config\Settings;
+use RedisLock\Laravel\Once\UnfinishedWork;
+use RedisLock\Laravel\Reload\StaleSaves;
+use RedisLock\Laravel\Support\Environment;
+use RedisLock\Laravel\Support\Reporter;
+use RedisLock\Laravel\Writes\DefaultFence;
+use RedisLock\Laravel\Writes\FencedWrites;
+use RedisLock\Laravel\Writes\OldSnapshot;
+use RedisLock\Laravel\Writes\TableAccess;
+use RedisLock\Laravel\Writes\UnfencedWrites;
+use RedisLock\Pdo\Table\Claim;
+
+/**
+ * Acquires a lock, runs work under its fence, and releases it. Jobs, run() and routes all do that through this class.
+ * Whoever creates it must call release() in a finally block, even if acquire() has failed.
+ *
+ * @internal
+ */
+final class LockedRun
+{
+	/** Null if the lock is not in Redis. We keep the store, because the work may switch to another tenant's. */
+	public readonly ?Store $store;
+
+	/** How many seconds the terms or the settings allow for waiting. */
+	public readonly float $wait;
+
+	/** Null until the work has begun, and if it fences no connection. */
+	public ?Claim $claim = null;
+
+	/** Whether the lock was no longer held when the work ended, even if only its release has shown that. */
+	public bool $hasLostLock = false;
+
+	private readonly GuardedMutex|LocalFence $lock;
+
+	private readonly LockPlan $plan;
+
+	private readonly GuardedRun $guarded;
+
+	private readonly float $grace;
+
+	/** @var list<string> */
+	private readonly array $connections;
+
+	/** In seconds of the monotonic clock. Null while the lock is not ours. */
+	private ?float $acquiredAt = null;
+
+	/**
+	 * @param string $label names the holder in Redis
+	 * @param WorkerProcess|null $worker null if no worker can exit after the work, which is then never interrupted
+	 */
+	public function __construct(
+		private readonly Work $work,
+		private readonly Terms $terms,
+		TimeLimit $limit,
+		string $label,
+		?WorkerProcess $worker = null,
+	) {
+		// Read the whole file at once, because each call of the repository is expensive.
+		$settings = (array) Config::getFacadeRoot()->get('redislock', null);
+		$this->plan = new LockPlan($work, $terms, $limit, $settings);
+		$this->wait = $terms->wait ?? (float) Settings::seconds('fenced.wait', $settings);
+		$this->grace = $terms->grace ?? (float) Settings::seconds('fenced.grace', $settings);
+		$this->connections = $terms->fencedConnections();
+		WorkReports::check($work, $terms, $settings);
+		// Work that has lost its lock must not wait for the lock of the work that it starts.
+		Checkpoints::reach();
+		[$this->lock, $this->store] = $this->plan->lockAndStore(new LockStores(app()), $label);
+		$this->guarded = new GuardedRun($this->lock, $terms->name, $work, $worker);
+		$prefix = Settings::isOn('fence_by_prefix', $settings) ? $this->store?->lockPrefix() : null;
+		Fences::add($work->holder(), $terms->name, $this->lock, $prefix);
+	}
+
+	/**
+	 * Asks whether a route of this process holds a lock of this name. The caller should then try without waiting,
+	 * because the name may mean another lock in another store.
+	 *
+	 * @return (Closure(string, object|null): void)|null how that route settles the work if the try fails
+	 */
+	public function onReentry(): ?Closure
+	{
+		$holder = $this->terms->limit === null ? Fences::holder($this->terms->name) : null;
+		return $holder instanceof Work ? $holder->onReentry : null;
+	}
+
+	/** @return int|null the fencing token, or null if the lock is still held after the wait */
+	public function acquire(float $wait): ?int
+	{
+		$lock = $this->lock;
+		$fence = $this->store === null
+			? $lock->acquire($wait)
+			: $this->store->retry()->acquire(static fn (float $wait): ?int => $lock->acquire($wait), $wait);
+		if ($fence !== null) {
+			$this->acquiredAt = hrtime(true) / 1e9;
+		}
+		return $fence;
+	}
+
+	/**
+	 * Runs the code under the acquired lock. From the outside in, it has the fence, the checks of its writes, and the
+	 * checkpoints.
+	 *
+	 * @param bool $checksTable whether a missing fence table stops the work before it begins
+	 */
+	public function fence(Closure $code, bool $checksTable): mixed
+	{
+		$run = fn (): mixed => $this->guarded->run($code, $this->grace, $this->plan->loginEvery());
+		if ($this->terms->limit === null) {
+			$run = static fn (): mixed => OldSnapshot::avoid($run);
+		}
+		if ($this->connections === []) {
+			return $run();
+		}
+		$claim = $this->claim = Fences::claim($this->lock, $this->terms->name);
+		$run = static fn (): mixed => StaleSaves::refuseIn($run);
+		$run = fn (): mixed => UnfencedWrites::under($claim, fn (): bool => Confirmation::of($this->lock), $run);
+		if ($this->terms->fencesByDefault()) {
+			DefaultFence::add($claim);
+		}
+		$checked = function () use ($claim, $run, $checksTable): mixed {
+			if ($checksTable) {
+				$this->requireTable();
+			}
+			return UnfinishedWork::checkJob($this->work->holder(), $claim, $run);
+		};
+		return FencedWrites::job($claim, $this->connections, $checked, $this->work->isSettled(...));
+	}
+
+	/** Whether a LostException for this lock was thrown into the work, which may have replaced it with its own. */
+	public function wasStopped(): bool
+	{
+		return $this->guarded->stopped;
+	}
+
+	/** @param float $minHold as for GuardedMutex::release() */
+	public function release(float $minHold): void
+	{
+		try {
+			if ($this->acquiredAt !== null) {
+				$this->giveBack(hrtime(true) / 1e9 - $this->acquiredAt, $minHold);
+			}
+		} finally {
+			Fences::remove($this->work->holder(), $this->terms->name);
+		}
+	}
+
+	private function giveBack(float $worked, float $minHold): void
+	{
+		// Report only now, because a job may run synchronously as well as in a worker without any harm.
+		if ($this->guarded->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
+			Reporter::log(WorkReports::notInterrupted($this->work, $this->guarded->whyNotInterrupted));
+		}
+		$hasLapsed = !$this->lock->isHeld();
+		$this->hasLostLock = Fences::giveBack(
+			$this->lock,
+			$this->terms->name,
+			$this->plan->lease,
+			$worked,
+			$this->wasStopped(),
+			$minHold,
+			$this->store?->retry(afterWork: true),
+			$this->work->kind,
+		) || $hasLapsed;
+	}
+
+	/** Only the default connection is checked, because the others may not lead to their tenant yet. */
+	private function requireTable(): void
+	{
+		// A test may have no database at all.
+		if (!Environment::isTest()) {
+			$name = (string) Config::get('database.default');
+			if (in_array($name, $this->connections, true)) {
+				TableAccess::require($name, $this->terms->fencesByDefault());
+			}
+		}
+	}
+}
