@@ -65,6 +65,12 @@ final class LockStores
 		return $store instanceof Store ? $store : throw $this->wrongStore($name);
 	}
 
+	/** @param string|null $name a cache store, as in get() */
+	public function fenced(?string $name, string $lock, float $lease): GuardedMutex|LocalFence
+	{
+		return $this->lockAndStore($this->find($name), $name, $lock, $lease, 0.0, null, null)[0];
+	}
+
 	/**
 	 * @internal
 	 * @param CacheStore $store the result of find($name)
