@@ -4,7 +4,6 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Boot;
 
 use Closure;
-use Illuminate\Bus\Dispatcher as Bus;
 use Illuminate\Console\Events\CommandStarting;
 use Illuminate\Console\Events\ScheduledTaskFinished;
 use Illuminate\Console\Events\ScheduledTaskStarting;
@@ -13,7 +12,6 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Events\ConnectionEvent;
 use Illuminate\Database\Events\TransactionCommitted;
 use Illuminate\Database\Events\TransactionRolledBack;
-use Illuminate\Http\Request;
 use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Console\ClearCommand;
 use Illuminate\Queue\Events\JobAttempted;
@@ -28,34 +26,25 @@ use Illuminate\Queue\Events\JobRetryRequested;
 use Illuminate\Queue\Events\JobTimedOut;
 use Illuminate\Queue\Events\WorkerStarting;
 use Illuminate\Queue\Events\WorkerStopping;
-use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Queue\Queue;
 use Illuminate\Queue\TimeoutExceededException;
 use Illuminate\Queue\Worker;
-use Illuminate\Routing\Events\RouteMatched;
-use Illuminate\Routing\Middleware\SubstituteBindings;
-use Illuminate\Routing\Router;
+use RedisLock\Common\Support\Capabilities;
 use RedisLock\Laravel\Cache\AnyStore;
 use RedisLock\Laravel\Cache\Fences;
 use RedisLock\Laravel\Cache\LiveLocks;
 use RedisLock\Laravel\Cache\TaskLease;
 use RedisLock\Laravel\Checkpoint\Transactions;
 use RedisLock\Laravel\Console\ClearingQueueManager;
-use RedisLock\Laravel\FencedRoute;
-use RedisLock\Laravel\Jobs\SkippedMiddleware;
 use RedisLock\Laravel\Once\AfterCommit;
 use RedisLock\Laravel\Queue\JobRun;
-use RedisLock\Laravel\Queue\JobsTable;
+use RedisLock\Laravel\Queue\Recovery;
 use RedisLock\Laravel\Queue\WorkerTimeout;
 use RedisLock\Laravel\Reload\StaleModelException;
 use RedisLock\Laravel\Reload\Watcher;
 use RedisLock\Laravel\Requeueing\Contention;
-use RedisLock\Laravel\Routing\BeforeLock;
-use RedisLock\Laravel\Routing\Placement;
-use RedisLock\Laravel\Routing\RouteUsers;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\Environment;
-use RedisLock\Laravel\Support\Mock;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\Laravel\Tasks\EventMutex;
 use RedisLock\Laravel\Tasks\TaskReports;
@@ -64,10 +53,9 @@ use RedisLock\Laravel\Writes\CallbackWatcher;
 use RedisLock\Laravel\Writes\FencedPdo;
 use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\Pdo\Writes\UnfinishedException;
-use ReflectionProperty;
 
 /**
- * Follows the events of the queue, the scheduler and the router. Each listener asks the current container for its
+ * Follows the events of the queue, the scheduler and the database. Each listener asks the current container for its
  * service, because Octane and an application's tests replace the container.
  *
  * @internal
@@ -78,10 +66,11 @@ final class Listeners
 	{
 		self::forgetEarlierTest();
 		self::uniqueJobs($events);
-		self::timeouts($events);
+		$worker = app()->instance(WorkerTimeout::class, new WorkerTimeout());
+		self::timeouts($events, $worker);
 		self::afterOtherListeners($events);
 		$events->listen(JobRetryRequested::class, static fn (JobRetryRequested $event) => Contention::reset($event));
-		self::jobRuns($events);
+		self::jobRuns($events, $worker);
 		$events->listen(ScheduledTaskFinished::class, static function (ScheduledTaskFinished $event): void {
 			if ($event->task->withoutOverlapping && $event->task->mutex instanceof EventMutex) {
 				$event->task->mutex->detach($event->task);
@@ -99,74 +88,18 @@ final class Listeners
 		});
 		self::once($events);
 		self::ignoredTaskLease($events);
-		$events->listen(RouteMatched::class, self::placeRouteLock(...));
 		// The handler starts the reload's watch too, because Event::fake() and Job::fire() announce no job.
 		app()->extend(CallQueuedHandler::class, static fn ($handler) => tap($handler, Watcher::start(...)));
-		if (app()->runningInConsole()) {
-			// Only a test has a user before its request.
-			app()->rebinding('request', static function ($app, mixed $request): void {
-				if ($request instanceof Request && $app->resolved('auth')) {
-					BeforeLock::rememberUsers($request, RouteUsers::usersOfGuards());
-				}
-			});
-		}
 	}
 
-	/** Every job passes this pipe, so it loads no class of ours unless Laravel may have skipped the job's middleware. */
-	public static function addPipe(Bus $bus): void
+	/** Listens for an event of a queue's job. An application may test its own listener with any object as the job. */
+	private static function onJob(Dispatcher $events, string $name, Closure $listener): void
 	{
-		$pipe = static function (mixed $job, Closure $next): mixed {
-			$hasMiddleware = is_object($job) && (method_exists($job, 'middleware') || !empty($job->middleware));
-			$queued = $hasMiddleware ? $job->job ?? null : false;
-			$isDirect = $queued === null || ($queued instanceof SyncJob && $queued->getRawBody() === '[]');
-			return $isDirect ? SkippedMiddleware::run($job, $next) : $next($job);
-		};
-		// Go first, so that the lock surrounds a pipe's transaction. The bus has no method that adds a pipe.
-		$bus->pipeThrough([$pipe, ...(new ReflectionProperty(Bus::class, 'pipes'))->getValue($bus)]);
-	}
-
-	/**
-	 * Listens for an event of a queue's job. An application may test its own listener with any object as the job.
-	 *
-	 * @param string|list<string> $names
-	 */
-	private static function onJob(Dispatcher $events, string|array $names, Closure $listener): void
-	{
-		$events->listen($names, static function (mixed $event) use ($listener): void {
+		$events->listen($name, static function (mixed $event) use ($listener): void {
 			if ($event->job instanceof Job) {
 				$listener($event);
 			}
 		});
-	}
-
-	/** Every request passes here, so this loads no class of ours unless the route has a lock. */
-	private static function placeRouteLock(RouteMatched $event): void
-	{
-		$router = app('router');
-		if (!$router instanceof Router || Mock::is($router)) {
-			return;
-		}
-		// Edit the router's priority list directly. The kernel's method would also reset the middleware groups, and so
-		// remove what other providers have added to them.
-		$place = array_search(SubstituteBindings::class, array_values($router->middlewarePriority), true);
-		if ($place !== false && !in_array(FencedRoute::class, $router->middlewarePriority, true)) {
-			array_splice($router->middlewarePriority, $place, 0, FencedRoute::class);
-		}
-		// Refuse a changed order before any middleware runs in it. FencedRoute checks again, and then also sees nested
-		// groups and the controller's middleware. If we gathered those here, the route would ignore the middleware that
-		// later listeners add.
-		$listed = array_filter((array) $event->route->middleware(), is_string(...));
-		$aliases = $router->getMiddleware();
-		foreach ($listed as $name) {
-			foreach ($router->getMiddlewareGroups()[$name] ?? [$name] as $one) {
-				$class = is_string($one) ? explode(':', $one)[0] : '';
-				if (($aliases[$class] ?? $class) === FencedRoute::class) {
-					(new Placement(FencedRoute::class))->refuseReordering($event->route, $listed);
-					BeforeLock::begin($event->request);
-					return;
-				}
-			}
-		}
 	}
 
 	/** Wildcard listeners run last. Keep to one, because Laravel compares every new event name with each of them. */
@@ -185,13 +118,13 @@ final class Listeners
 	{
 		$jobs = static fn (): UniqueJobs => app(UniqueJobs::class);
 		Queue::createPayloadUsing(static fn ($connection, $queue, array $payload): array =>
-			app()->bound(UniqueJobs::class) ? $jobs()->payload($payload, $connection, $queue) : []);
+			UniqueJobs::isUnique($payload) && app()->bound(UniqueJobs::class)
+				? $jobs()->payload($payload, $connection, $queue)
+				: []);
 		$events->listen(JobQueueing::class, static fn (JobQueueing $event) =>
 			is_object($event->job) ? $jobs()->pushing($event->job, (int) $event->delay) : null);
 		$events->listen(JobQueued::class, static fn (JobQueued $event) =>
 			is_object($event->job) ? $jobs()->queued($event->job) : null);
-		self::onJob($events, JobProcessing::class, static fn (JobProcessing $event) => $jobs()->begin($event->job));
-		self::onJob($events, JobProcessed::class, static fn (JobProcessed $event) => $jobs()->end($event->job));
 		self::onJob($events, JobExceptionOccurred::class, static fn (JobExceptionOccurred $event) =>
 			$jobs()->exception($event->job));
 		self::onJob($events, JobFailed::class, static function (JobFailed $event) use ($jobs): void {
@@ -214,9 +147,8 @@ final class Listeners
 		}
 	}
 
-	private static function timeouts(Dispatcher $events): void
+	private static function timeouts(Dispatcher $events, WorkerTimeout $worker): void
 	{
-		$worker = app()->instance(WorkerTimeout::class, new WorkerTimeout());
 		self::onJob($events, JobTimedOut::class, static function (JobTimedOut $event) use ($worker): void {
 			// @phpstan-ignore-next-line Laravel 13 has this property
 			if (!(Worker::$killOnTimeout ?? true)) {
@@ -236,9 +168,6 @@ final class Listeners
 		$events->listen(WorkerStopping::class, static function () use ($worker): void {
 			$worker->option = null;
 		});
-		self::onJob($events, JobProcessing::class, static fn (JobProcessing $event) => $worker->begin($event->job));
-		// Not JobProcessed: the alarm also covers that event's listeners and the job's deferred callbacks.
-		self::onJob($events, JobAttempted::class, static fn (JobAttempted $event) => $worker->end($event->job));
 	}
 
 	/** These tasks may take their locks without calling any of our code. */
@@ -246,7 +175,7 @@ final class Listeners
 	{
 		// Every job and command passes here, so this keeps the real repository instead of calling a test's mock of it.
 		$config = config();
-		$isOn = static fn (): bool => $config->get('redislock.task_lease') !== null && TaskLease::isOn();
+		$isOn = static fn (): bool => isset($config->get('redislock')['task_lease']) && TaskLease::isOn();
 		$report = static fn (Closure $find) => Reporter::log(rescue($find, null, false));
 		$events->listen(
 			ScheduledTaskStarting::class,
@@ -285,19 +214,36 @@ final class Listeners
 		}
 	}
 
-	private static function jobRuns(Dispatcher $events): void
+	/** Every job passes here, and Laravel prepares each listener anew for each event, so they are few. */
+	private static function jobRuns(Dispatcher $events, WorkerTimeout $worker): void
 	{
-		self::onJob($events, JobProcessing::class, static fn (JobProcessing $event) => JobRun::begin($event->job));
-		self::onJob($events, [JobProcessed::class, JobExceptionOccurred::class], self::endJob(...));
-		self::onJob($events, JobAttempted::class, static fn (JobAttempted $event) => JobRun::finish($event));
-		$events->listen(JobPopping::class, static fn (JobPopping $event) =>
-			JobsTable::beforePoll($event->connectionName));
+		$events->listen(JobPopping::class, static function (JobPopping $event): void {
+			// Stop the worker before it takes a job, because it would otherwise fail each of them in turn.
+			Capabilities::checkVersion();
+			Recovery::beforePoll($event->connectionName);
+		});
+		self::onJob($events, JobProcessing::class, static function (JobProcessing $event) use ($worker): void {
+			app(UniqueJobs::class)->begin($event->job);
+			$worker->begin($event->job);
+			JobRun::begin($event->job);
+		});
+		self::onJob($events, JobProcessed::class, static function (JobProcessed $event): void {
+			app(UniqueJobs::class)->end($event->job);
+			JobRun::end($event->job);
+		});
+		self::onJob($events, JobExceptionOccurred::class, self::afterException(...));
+		self::onJob($events, JobAttempted::class, static function (JobAttempted $event) use ($worker): void {
+			// Not at JobProcessed: the alarm also covers that event's listeners and the job's deferred callbacks.
+			$worker->end($event->job);
+			$hadSteps = JobRun::finish($event->job);
+			Recovery::afterJob($event, $hadSteps);
+		});
 	}
 
-	private static function endJob(JobProcessed|JobExceptionOccurred $event): void
+	private static function afterException(JobExceptionOccurred $event): void
 	{
 		JobRun::end($event->job);
-		$problem = $event->exception ?? null;
+		$problem = $event->exception;
 		$isFinal = $problem instanceof UnfinishedException || $problem instanceof StaleModelException;
 		if ($isFinal && !$event->job->isDeletedOrReleased()) {
 			// Each retry would meet the same mark or model, and a job without a limit of tries would never end.

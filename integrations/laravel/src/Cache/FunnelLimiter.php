@@ -30,18 +30,6 @@ final class FunnelLimiter extends ConcurrencyLimiter
 		parent::__construct($locks, $name, $limit, $lease);
 	}
 
-	/** The unacquired permit of a funnel. Null where no semaphore is possible: the slots alone keep the limit then. */
-	public static function permitFor(ConcurrencyLimiter $limiter, Store $store): ?Semaphore
-	{
-		$lease = min($limiter->releaseAfter, Extension::MAX_TTL);
-		try {
-			return $store->semaphore((string) $limiter->name, (int) $limiter->maxLocks, (float) $lease);
-		} catch (ValueError) {
-			// A quorum, or a limit out of range. An invalid name or lease fails again for the slot.
-			return null;
-		}
-	}
-
 	/**
 	 * @param int|float $timeout seconds
 	 * @param callable|null $callback
@@ -51,7 +39,7 @@ final class FunnelLimiter extends ConcurrencyLimiter
 	public function block(mixed $timeout, mixed $callback = null, mixed $sleep = 250): mixed
 	{
 		$deadline = hrtime(true) / 1e9 + $timeout;
-		$permit = self::permitFor($this, $this->locks);
+		$permit = $this->locks->funnelPermit($this);
 		$slot = null;
 		$enter = function () use ($permit, $deadline, &$slot): bool {
 			return ($slot = $this->enter($permit, $deadline)) !== null;

@@ -17,7 +17,7 @@ final class LiveLocks
 {
 	private const OVERLAP_PREFIX = 'laravel-queue-overlap:';
 
-	/** @var WeakMap<Lock, bool> whether to give it back before the worker ends */
+	/** @var WeakMap<LiveLock, bool> whether to give it back before the worker ends */
 	private WeakMap $locks;
 
 	/** @var WeakMap<Mutex, true> the permits and slots of funnels */
@@ -32,7 +32,7 @@ final class LiveLocks
 	}
 
 	/** Before the lock is taken, so that there is no moment in which it is held and not known here. */
-	public function add(Lock $lock, string $name, bool $forever): void
+	public function add(LiveLock $lock, string $name, bool $forever): void
 	{
 		$this->locks[$lock] = $forever || str_starts_with($name, self::OVERLAP_PREFIX);
 	}
@@ -80,8 +80,8 @@ final class LiveLocks
 		}
 		foreach ($this->locks as $lock => $release) {
 			try {
-				if ($release && $lock->isPrivate() && $lock->remaining() > 0) {
-					$lock->release();
+				if ($release) {
+					$lock->releaseIfPrivate();
 				}
 			} catch (Throwable $problem) {
 				report($problem);

@@ -23,7 +23,8 @@ use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\FailureException;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Config\Extension;
-use RedisLock\Laravel\Unique\Dispatch;
+use RedisLock\Laravel\Unique\DispatchLock;
+use RedisLock\Laravel\Unique\FollowedLock;
 use RedisLock\Laravel\Unique\UniqueJobs;
 use RedisLock\LostException;
 use RedisLock\RedisLockException;
@@ -40,7 +41,7 @@ use function is_callable;
  * It stays held when the object is gone, as every lock of Laravel does: that is how unique jobs and handing over by
  * owner() work. The lock of a callback ends with the request at the latest.
  */
-final class Lock extends BaseLock
+final class Lock extends BaseLock implements FollowedLock, LiveLock
 {
 	/** These release a lock after finished work. An exception would make that work fail, and run again. */
 	private const RELEASE_AFTER_WORK = [
@@ -326,10 +327,12 @@ final class Lock extends BaseLock
 		return $this->name === $name && $this->taken && $this->mutex->isHeld();
 	}
 
-	/** @internal Nobody else knows the owner, so nobody but this object can ever give the lock back. */
-	public function isPrivate(): bool
+	/** @internal */
+	public function releaseIfPrivate(): void
 	{
-		return $this->chosen === null && $this->taken;
+		if ($this->chosen === null && $this->taken && $this->remaining() > 0) {
+			$this->release();
+		}
 	}
 
 	protected function getCurrentOwner(): ?string
@@ -406,7 +409,7 @@ final class Lock extends BaseLock
 		}
 		if ($isUnique) {
 			$lease = $this->seconds > 0 ? null : $this->context->forever;
-			$this->context->uniqueJobs->follow($this->longName ?? $this->name, new Dispatch($this->name, $this->owner, $this->context->cachePrefix, $this->context->client, $this->context->connection, $lease));
+			$this->context->uniqueJobs->follow($this->longName ?? $this->name, new DispatchLock($this->name, $this->owner, $this->context->cachePrefix, $this->context->client, $this->context->connection, $lease));
 		}
 		return true;
 	}

@@ -11,6 +11,7 @@ use Illuminate\Console\Scheduling\CacheSchedulingMutex;
 use RedisLock\Client;
 use RedisLock\Common\Retry\Retry;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
+use RedisLock\Laravel\Config\Extension;
 use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Queue\JobLabel;
@@ -18,6 +19,7 @@ use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Unique\UniqueJobs;
 use RedisLock\Mutex;
 use RedisLock\Semaphore;
+use ValueError;
 
 use function str_starts_with;
 
@@ -88,7 +90,7 @@ final class Store extends RedisStore
 		$longName = $shortName === $name ? null : $name;
 		$label = $seconds === self::ONE_SERVER_SECONDS ? self::oneServerLabel() : null;
 		$lock = new Lock($this->context($prefix, $fences), $shortName, $seconds, $owner, $longName, label: $label);
-		return $funnel === null ? $lock : $lock->asFunnelSlot(FunnelLimiter::permitFor($funnel, $this));
+		return $funnel === null ? $lock : $lock->asFunnelSlot($this->funnelPermit($funnel));
 	}
 
 	/** @internal A lock that renews the lease of redislock.task_lease while the object lives, for $expiry seconds at most. */
@@ -173,6 +175,19 @@ final class Store extends RedisStore
 	{
 		[$client, $name] = $this->locate("$name:semaphore", false);
 		return $client->semaphore($name, $limit, $lease == 0 ? $this->foreverLease() : $lease, renewFor: $renewFor, label: $label);
+	}
+
+	/** @internal The unacquired permit of a funnel. Null where no semaphore is possible: the slots alone keep the limit then. */
+	public function funnelPermit(ConcurrencyLimiter $limiter): ?Semaphore
+	{
+		// The limiter has no methods that tell its settings.
+		[$name, $limit, $lease] = (fn (): array => [$this->name, $this->maxLocks, $this->releaseAfter])->call($limiter);
+		try {
+			return $this->semaphore((string) $name, (int) $limit, (float) min($lease, Extension::MAX_TTL));
+		} catch (ValueError) {
+			// A quorum, or a limit out of range. An invalid name or lease fails again for the slot.
+			return null;
+		}
 	}
 
 	/** @internal One of the numbered locks of Laravel's funnel. It is released if the process exits. */

@@ -4,14 +4,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Jobs;
 
-use Closure;
 use Illuminate\Queue\CallQueuedHandler;
-use RedisLock\Laravel\Fenced;
 use Throwable;
 
 /**
- * Runs the Fenced middleware of a job that the bus runs without middleware, as it does for dispatchNow() and for a job
- * without ShouldQueue. A refusal instead could lose the record of a payment.
+ * Finds the middleware of a job that the bus runs without it, as it does for dispatchNow() and for a job without
+ * ShouldQueue.
  *
  * @internal
  */
@@ -20,29 +18,29 @@ final class SkippedMiddleware
 	/** Enough stack frames to see through the bus's other pipes. */
 	private const DEPTH = 40;
 
-	public static function run(object $job, Closure $next): mixed
+	/**
+	 * @template T of object
+	 * @param class-string<T> $class
+	 * @return array<T> the job's middleware of that class, unless a queue has run it already
+	 */
+	public static function of(object $job, string $class): array
 	{
 		// The bus gives most jobs an empty SyncJob. One without InteractsWithQueue never has any.
 		if (!isset($job->job) && self::isFromQueue()) {
-			return $next($job);
+			return [];
 		}
-		foreach (array_reverse(self::middlewareOf($job)) as $one) {
-			if ($one instanceof Fenced && !$one->isHeldByCaller()) {
-				$next = static fn (object $job): mixed => $one->handle($job, $next);
-			}
-		}
-		return $next($job);
+		return array_filter(self::middlewareOf($job, $class), static fn (mixed $one): bool => $one instanceof $class);
 	}
 
 	/** @return array<mixed> */
-	private static function middlewareOf(object $job): array
+	private static function middlewareOf(object $job, string $class): array
 	{
 		$listed = is_array($job->middleware ?? null) ? $job->middleware : [];
 		try {
 			return [...method_exists($job, 'middleware') ? $job->middleware() : [], ...$listed];
 		} catch (Throwable $problem) {
-			// The method may need its queue, or mean something else. Only a failure in Fenced itself counts.
-			if (in_array(Fenced::class, array_column(array_slice($problem->getTrace(), 0, 3), 'class'), true)) {
+			// The method may need its queue, or mean something else. Only a failure in that class itself counts.
+			if (in_array($class, array_column(array_slice($problem->getTrace(), 0, 3), 'class'), true)) {
 				throw $problem;
 			}
 			return $listed;

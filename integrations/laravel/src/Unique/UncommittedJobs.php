@@ -17,7 +17,7 @@ final class UncommittedJobs
 	/** The most jobs to track, because each costs a query after a rollback. Any further jobs keep their locks. */
 	private const MOST = 1000;
 
-	/** @var WeakMap<Connection, list<array{int, Dispatch}>> each with the level of the transaction that has its row */
+	/** @var WeakMap<Connection, list<array{int, DispatchLock}>> each with the level of the transaction that has its row */
 	private WeakMap $jobs;
 
 	public function __construct()
@@ -26,7 +26,7 @@ final class UncommittedJobs
 	}
 
 	/** Call it when the push has succeeded. */
-	public function follow(Dispatch $dispatch): void
+	public function follow(DispatchLock $dispatch): void
 	{
 		$database = $dispatch->database();
 		$level = $database?->transactionLevel() ?? 0;

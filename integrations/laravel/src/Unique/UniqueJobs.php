@@ -12,6 +12,7 @@ use Illuminate\Contracts\Queue\ShouldBeUnique;
 use Illuminate\Database\DatabaseTransactionRecord;
 use Illuminate\Events\CallQueuedListener;
 use Illuminate\Queue\CallQueuedHandler;
+use Illuminate\Queue\Jobs\Job as BaseJob;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Queue\QueueManager;
 use Illuminate\Queue\RedisQueue;
@@ -19,10 +20,10 @@ use Illuminate\Queue\SyncQueue;
 use Illuminate\Support\Facades\Log;
 use Illuminate\Support\Str;
 use RedisLock\Common\Support\Printable;
-use RedisLock\Laravel\Cache\Lock;
 use RedisLock\Laravel\Queue\QueuedJobs;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\DatabaseConnections;
+use ReflectionMethod;
 use WeakMap;
 
 /**
@@ -52,13 +53,13 @@ final class UniqueJobs
 	/** @internal */
 	public readonly UnstartedJobs $unstarted;
 
-	/** @var array<string, Dispatch> by name: the lock is taken, and the job has no payload yet */
+	/** @var array<string, DispatchLock> by name: the lock is taken, and the job has no payload yet */
 	private array $acquired = [];
 
-	/** @var WeakMap<object, Dispatch> the jobs that have a payload and are not in a queue yet */
+	/** @var WeakMap<object, DispatchLock> the jobs that have a payload and are not in a queue yet */
 	private WeakMap $pushed;
 
-	/** @var WeakMap<Dispatch, true> those of them that wait for no commit. There can be thousands of others */
+	/** @var WeakMap<DispatchLock, true> those of them that wait for no commit. There can be thousands of others */
 	private WeakMap $due;
 
 	/** @var WeakMap<Job, array{string, string, ?string}|null> the jobs that are being processed, the innermost last */
@@ -84,7 +85,7 @@ final class UniqueJobs
 	 * @internal
 	 * @param string $name as Laravel has it. That of the dispatch is shorter if the extension allows no more
 	 */
-	public function follow(string $name, Dispatch $dispatch): void
+	public function follow(string $name, DispatchLock $dispatch): void
 	{
 		unset($this->acquired[$name]);
 		$this->acquired[$name] = $dispatch;
@@ -102,18 +103,20 @@ final class UniqueJobs
 		}
 	}
 
+	/** @param array<string, mixed> $payload as for payload() */
+	public static function isUnique(array $payload): bool
+	{
+		$command = $payload['data']['command'] ?? null;
+		return $command instanceof ShouldBeUnique || ($command instanceof CallQueuedListener && !empty($command->shouldBeUnique));
+	}
+
 	/**
-	 * @param array<string, mixed> $payload of a job that is about to be pushed
+	 * @param array<string, mixed> $payload of a unique job that is about to be pushed
 	 * @return array<string, mixed> what is to be added to it
 	 */
 	public function payload(array $payload, ?string $connection = null, mixed $queueName = null): array
 	{
-		$command = $payload['data']['command'] ?? null;
-		// The application's uniqueId() must not run for a job that is not unique.
-		$isUniqueListener = $command instanceof CallQueuedListener && !empty($command->shouldBeUnique);
-		if (!$command instanceof ShouldBeUnique && !$isUniqueListener) {
-			return [];
-		}
+		$command = $payload['data']['command'];
 		$name = $this->acquired === [] ? '' : UniqueLock::getKey($command);
 		// A failover queue makes a payload for each connection that it tries.
 		$dispatch = $this->acquired[$name] ?? $this->pushed[$command] ?? null;
@@ -183,7 +186,9 @@ final class UniqueJobs
 
 	public function begin(Job $job): void
 	{
-		$payload = (array) $job->payload();
+		// Few jobs are unique, and decoding is expensive. A job's own payload() may read a body that is not JSON.
+		$hasNoLock = (new ReflectionMethod($job, 'payload'))->class === BaseJob::class && !str_contains((string) $job->getRawBody(), self::FIELD);
+		$payload = $hasNoLock ? [] : (array) $job->payload();
 		$this->processed[$job] = $lock = self::lockIn($payload);
 		if ($lock !== null) {
 			$this->unstarted->follow($job, $payload, $lock);
@@ -197,7 +202,7 @@ final class UniqueJobs
 	}
 
 	/** Searches the jobs that are due first, because thousands of others may be waiting for a commit. */
-	private function dispatchOf(string $owner): ?Dispatch
+	private function dispatchOf(string $owner): ?DispatchLock
 	{
 		foreach ($this->due as $dispatch => $_) {
 			if ($dispatch->owner === $owner) {
@@ -313,7 +318,7 @@ final class UniqueJobs
 		}
 		$cache = static fn (): mixed => (method_exists($job, 'uniqueVia') ? $job->uniqueVia() : null) ?? app(Cache::class);
 		return !$this->hasOverflowed && !app()->runningConsoleCommand('invoke-serialized-closure')
-			&& rescue(static fn (): mixed => $cache()->lock(self::PREFIX), report: false) instanceof Lock;
+			&& rescue(static fn (): mixed => $cache()->lock(self::PREFIX), report: false) instanceof FollowedLock;
 	}
 
 	/** @return Queue|null null: the job may get into a queue without our noticing */

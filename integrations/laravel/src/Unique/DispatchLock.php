@@ -26,7 +26,7 @@ use WeakReference;
  *
  * @internal
  */
-final class Dispatch
+final class DispatchLock
 {
 	/** @var list<array{?Queue, ?string}> the queues that may have the job: several after a failover. Null: unknown */
 	private array $queues = [];

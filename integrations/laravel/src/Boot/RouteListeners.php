@@ -1,0 +1,71 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Boot;
+
+use Illuminate\Contracts\Events\Dispatcher;
+use Illuminate\Http\Request;
+use Illuminate\Routing\Events\RouteMatched;
+use Illuminate\Routing\Middleware\SubstituteBindings;
+use Illuminate\Routing\Router;
+use RedisLock\Laravel\Routing\BeforeLock;
+use RedisLock\Laravel\Routing\Placement;
+use RedisLock\Laravel\Routing\RouteUsers;
+use RedisLock\Laravel\Support\Mock;
+
+/**
+ * Follows the router, to prepare a request whose route has a lock.
+ *
+ * @internal
+ */
+final class RouteListeners
+{
+	/** @param class-string $middleware the route middleware that takes the lock */
+	public static function register(Dispatcher $events, string $middleware): void
+	{
+		$events->listen(RouteMatched::class, static fn (RouteMatched $event) => self::place($middleware, $event));
+		if (app()->runningInConsole()) {
+			// Only a test has a user before its request.
+			app()->rebinding('request', static function ($app, mixed $request): void {
+				if ($request instanceof Request && $app->resolved('auth')) {
+					BeforeLock::rememberUsers($request, RouteUsers::usersOfGuards());
+				}
+			});
+		}
+	}
+
+	/**
+	 * Every request passes here, so this loads no further class unless the route has a lock.
+	 *
+	 * @param class-string $middleware
+	 */
+	private static function place(string $middleware, RouteMatched $event): void
+	{
+		$router = app('router');
+		if (!$router instanceof Router || Mock::is($router)) {
+			return;
+		}
+		// Edit the router's priority list directly. The kernel's method would also reset the middleware groups, and so
+		// remove what other providers have added to them.
+		$place = array_search(SubstituteBindings::class, array_values($router->middlewarePriority), true);
+		if ($place !== false && !in_array($middleware, $router->middlewarePriority, true)) {
+			array_splice($router->middlewarePriority, $place, 0, $middleware);
+		}
+		// Refuse a changed order before any middleware runs in it. FencedRoute checks again, and then also sees nested
+		// groups and the controller's middleware. If we gathered those here, the route would ignore the middleware that
+		// later listeners add.
+		$listed = array_filter((array) $event->route->middleware(), is_string(...));
+		$aliases = $router->getMiddleware();
+		foreach ($listed as $name) {
+			foreach ($router->getMiddlewareGroups()[$name] ?? [$name] as $one) {
+				$class = is_string($one) ? explode(':', $one)[0] : '';
+				if (($aliases[$class] ?? $class) === $middleware) {
+					(new Placement($middleware))->refuseReordering($event->route, $listed);
+					BeforeLock::begin($event->request);
+					return;
+				}
+			}
+		}
+	}
+}
