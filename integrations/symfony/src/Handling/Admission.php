@@ -74,13 +74,11 @@ final class Admission
 				'Message {class}: lock "{lock}" is held, and the message cannot be requeued. Holder: {holder}.',
 				$context,
 			);
-			throw new LockHeldElsewhereException(
-				$required->name,
-				'the message cannot be requeued because it is being handled synchronously',
-				$dispatch->isRunningUnder($required->name)
-					? 'the handler that dispatched this message'
-					: 'another owner',
-			);
+			[$owner, $remedy] = $dispatch->isRunningUnder($required->name)
+				? ['the handler that dispatched this message', 'Route it to a queue, or give it another lock']
+				: ['another owner', 'Raise its wait option, catch this exception, or route the message to a queue'];
+			$why = "the message cannot be requeued because it is being handled synchronously. $remedy";
+			throw new LockHeldElsewhereException($required->name, $why, $owner);
 		}
 		$left = $this->leaveToHolder($required, $envelope, $holder);
 		if ($left !== null) {
