@@ -8,6 +8,7 @@ use Closure;
 use Psr\Log\LoggerInterface;
 use Psr\Log\NullLogger;
 use RedisLock\Client;
+use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Report;
 use RedisLock\Symfony\Config\ConfigReports;
 use RedisLock\Symfony\Config\Settings;
@@ -22,7 +23,7 @@ use Throwable;
 
 /**
  * Collects the reports of what the bundle does not apply. It logs them during a deployment and when a worker starts,
- * and gives them to doctor. No check connects to a server or fails a command.
+ * and gives them to doctor. No report connects to a server or fails a command.
  *
  * @internal
  */
@@ -66,6 +67,12 @@ final class Audit
 		}
 	}
 
+	/** A worker on another major version of the extension must not start, or it would fetch every message in vain. */
+	public function onWorkerStart(): void
+	{
+		Capabilities::checkVersion();
+	}
+
 	/** Only for an application without the middleware, because its container cannot know of stamps and subclasses. */
 	public function onMessage(WorkerMessageReceivedEvent $event): void
 	{
@@ -80,6 +87,7 @@ final class Audit
 	/** The bundle's services get the client through this method, when they are about to take a lock. */
 	public function client(): object
 	{
+		Capabilities::checkVersion();
 		$client = ($this->client)();
 		if (!$this->hasCheckedClient) {
 			$this->hasCheckedClient = true;
