@@ -70,7 +70,7 @@ final class MockedJobTest extends DatabaseTestCase
 	public function testWhatAMockExpectsIsStillUsed(): void
 	{
 		$queued = Mockery::mock(RedisJob::class, ['getConnectionName' => 'redis', 'payload' => []]);
-		$queued->expects('timeout')->twice()->andReturn(10);
+		$queued->expects('timeout')->once()->andReturn(10);
 		$queued->expects('attempts')->andReturn(5);
 		$queued->expects('release')->with(Mockery::anyOf(...range(8, 16)));
 		Cache::lock('a', 600)->get();

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\ScriptedJob;
+use Illuminate\Bus\Dispatcher;
 use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\Cache;
 use InvalidArgumentException;
@@ -54,6 +55,22 @@ final class SkippedMiddlewareTest extends RunTestCase
 		}
 		$invalid = self::plainJob($this->fail(...), static fn () => [Fenced::writes('')]);
 		$this->assertThrows(static fn () => Bus::dispatch($invalid), InvalidArgumentException::class);
+	}
+
+	public function testTheLockSurroundsTheOtherPipesOfTheBus(): void
+	{
+		$this->useDatabase('sqlite');
+		$isLocked = fn (): bool => (bool) $this->redis()->exists($this->key('counter:1'));
+		$pipes = [static fn (object $job, \Closure $next): array => [$isLocked(), $next($job), $isLocked()]];
+		$job = self::plainJob(static fn () => 'ran', static fn () => [new Fenced('counter:1')]);
+		$this->assertSame([true, 'ran', true], Bus::pipeThrough($pipes)->dispatch($job), 'pipes that come later');
+		$unlocked = self::plainJob(static fn () => 'ran', static fn () => []);
+		$this->assertSame([false, 'ran', false], Bus::dispatch($unlocked));
+
+		$subclass = new class ($this->app) extends Dispatcher {
+		};
+		$this->app->singleton(Dispatcher::class, static fn () => $subclass->pipeThrough($pipes));
+		$this->assertSame([true, 'ran', true], app(Dispatcher::class)->dispatch($job), 'a subclass of the bus');
 	}
 
 	private static function plainJob(\Closure $work, \Closure $middleware): object
