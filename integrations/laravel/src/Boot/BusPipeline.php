@@ -37,7 +37,8 @@ final class BusPipeline extends Pipeline
 			return;
 		}
 		// A subclass may run its pipes in its own way.
-		$first = static fn (mixed $job, Closure $next): mixed => self::isSkipped($job) ? $pipe($job, $next) : $next($job);
+		$first = static fn (mixed $job, Closure $next): mixed =>
+			self::isSkipped($job) ? $pipe($job, $next) : $next($job);
 		$bus->pipeThrough([$first, ...(new ReflectionProperty(Bus::class, 'pipes'))->getValue($bus)]);
 	}
 

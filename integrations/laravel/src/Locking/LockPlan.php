@@ -50,6 +50,7 @@ final class LockPlan
 	public function lockAndStore(LockStores $stores, string $label): array
 	{
 		$terms = $this->terms;
+		$name = $terms->name;
 		$lease = $this->lease;
 		$renewFor = $this->renews ? min(Extension::MAX_TTL, $this->renewal()) : 0.0;
 		try {
@@ -58,7 +59,7 @@ final class LockPlan
 			if ($local !== null) {
 				return [$this->localLock($local), null];
 			}
-			$made = $stores->lockAndStore($cache, $terms->store, $terms->name, $lease, $renewFor, $terms->limit, $label);
+			$made = $stores->lockAndStore($cache, $terms->store, $name, $lease, $renewFor, $terms->limit, $label);
 		} catch (ValueError $problem) {
 			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);
 		}

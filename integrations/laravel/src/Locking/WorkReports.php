@@ -67,7 +67,8 @@ final class WorkReports
 		return new Report(
 			'option-ignored',
 			'interruptAfter() and redislock.fenced.grace are ignored for ' . $work->name() . ", because $reason",
-			"Call Fenced::checkpoint() between the steps of the $work->kind, so that it stops when it has lost its lock.",
+			"Call Fenced::checkpoint() between the steps of the $work->kind, so that it stops when it has lost its "
+				. 'lock.',
 		);
 	}
 
