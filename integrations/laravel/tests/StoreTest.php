@@ -97,14 +97,14 @@ final class StoreTest extends ApplicationTestCase
 	public function testCommands(): void
 	{
 		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'a']));
-		$this->assertStringContainsString("free\nlast fence: none\nhas waiters: no\nprefix for the command-line tool: --prefix=app:$this->id:\n", Artisan::output());
+		$this->assertStringContainsString("free\nlast fence: none\nwaiting processes: no\nparked jobs: 0\nprefix for the command-line tool: --prefix=app:$this->id:\n", Artisan::output());
 
 		$lock = Cache::lock('a', 100);
 		$lock->get();
 		$owner = $lock->owner();
-		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'a']));
+		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'a', '--token' => true]));
 		$this->assertMatchesRegularExpression("/^held by $owner for \d+\.\d more seconds\nlast fence: {$lock->fence()}\n/", Artisan::output());
-		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'a', '--json' => true]));
+		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'a', '--json' => true, '--token' => true]));
 		$said = json_decode(Artisan::output(), true, 9, JSON_THROW_ON_ERROR);
 		$this->assertSame([true, $owner, $lock->fence(), false], [$said['held'], $said['token'], $said['fence'], $said['waiters']]);
 		$this->assertIsFloat($said['remaining']);

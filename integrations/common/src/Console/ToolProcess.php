@@ -52,6 +52,48 @@ final class ToolProcess
 	 */
 	public function run(array $arguments, #[\SensitiveParameter] array $environment): int
 	{
+		[$arguments, $isQuiet] = self::withoutConsoleOptions(array_values($arguments));
+		$command = [...$this->command, ...$arguments];
+		// The tool inherits the standard streams. Given STDOUT, PHP would move the file's position back to where it was
+		// when PHP started, and the tool would overwrite what other processes have written since.
+		// @phpstan-ignore argument.type (PHP also takes a list)
+		$process = proc_open($command, $isQuiet ? [1 => ['null']] : [], $pipes, null, self::variables($environment));
+		// Ctrl-C is meant for the tool, which may have a terminal to restore. It would inherit this if it came before.
+		if (function_exists('pcntl_signal')) {
+			pcntl_signal(SIGINT, SIG_IGN);
+		}
+		return $process === false ? self::INVALID : proc_close($process);
+	}
+
+	/**
+	 * Runs a command with --json, and hides its notes and errors.
+	 *
+	 * @param list<string> $arguments
+	 * @param array<string, string> $environment added to that of this process
+	 * @return list<array<string, mixed>> the lines of its output
+	 */
+	public function records(array $arguments, #[\SensitiveParameter] array $environment): array
+	{
+		[$arguments] = self::withoutConsoleOptions($arguments);
+		$command = [...$this->command, ...array_slice($arguments, 0, 1), '--json', ...array_slice($arguments, 1)];
+		$variables = self::variables($environment);
+		// @phpstan-ignore argument.type (PHP also takes a list)
+		$process = proc_open($command, [1 => ['pipe', 'w'], 2 => ['null']], $pipes, null, $variables);
+		if ($process === false) {
+			return [];
+		}
+		$lines = explode("\n", (string) stream_get_contents($pipes[1]));
+		proc_close($process);
+		$records = array_map(static fn (string $line): mixed => json_decode($line, true), $lines);
+		return array_values(array_filter($records, is_array(...)));
+	}
+
+	/**
+	 * @param array<string, string> $environment
+	 * @return list<string>
+	 */
+	private static function variables(#[\SensitiveParameter] array $environment): array
+	{
 		// Pass the variables as a list. If they are keyed by name, proc_open() drops empty values, such as an empty
 		// prefix.
 		$variables = [];
@@ -61,17 +103,7 @@ final class ToolProcess
 		foreach ($environment + getenv() as $name => $value) {
 			$variables[] = "$name=$value";
 		}
-		[$arguments, $isQuiet] = self::withoutConsoleOptions(array_values($arguments));
-		$command = [...$this->command, ...$arguments];
-		// The tool inherits the standard streams. Given STDOUT, PHP would move the file's position back to where it was
-		// when PHP started, and the tool would overwrite what other processes have written since.
-		// @phpstan-ignore argument.type (PHP also takes a list)
-		$process = proc_open($command, $isQuiet ? [1 => ['null']] : [], $pipes, null, $variables);
-		// Ctrl-C is meant for the tool, which may have a terminal to restore. It would inherit this if it came before.
-		if (function_exists('pcntl_signal')) {
-			pcntl_signal(SIGINT, SIG_IGN);
-		}
-		return $process === false ? self::INVALID : proc_close($process);
+		return $variables;
 	}
 
 	/**

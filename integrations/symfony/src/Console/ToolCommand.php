@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Console;
 
 use RedisLock\Common\Console\DoctorInput;
+use RedisLock\Common\Console\ParkedSummary;
 use RedisLock\Common\Console\Sources;
 use RedisLock\Common\Console\ToolFiles;
 use RedisLock\Common\Console\ToolHelp;
@@ -42,6 +43,7 @@ final class ToolCommand extends Command
 		private readonly ?SettingsCheck $settings = null,
 		private readonly ?Audit $audit = null,
 		private readonly ?DoctorOptions $doctor = null,
+		private readonly ?ParkedCount $parked = null,
 	) {
 		parent::__construct();
 	}
@@ -92,7 +94,12 @@ final class ToolCommand extends Command
 				...($this->databases?->examine($this->usesFenceTable()) ?? []),
 			]);
 		}
+		// Before the tool runs, because a deployment may delete the class during `run`.
+		$parked = ParkedSummary::belongsTo($words) ? $this->parked : null;
 		$status = $tool->run($words, $environment);
+		if ($status === self::SUCCESS && $parked !== null) {
+			$output->writeln($parked->summary()->lines($tool, $words, $environment), OutputInterface::OUTPUT_RAW);
+		}
 		// Once its release is deleted, the console cannot load the classes that it needs to shut down, and would report
 		// a failure. Code that calls this command passes another kind of input, and must get control back.
 		if ($input::class === ArgvInput::class && ToolFiles::wasSourceDeleted($input)) {

@@ -3,6 +3,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\DependencyInjection;
 
+use RedisLock\Symfony\Console\ParkedCount;
+use RedisLock\Symfony\Console\ToolCommand;
 use RedisLock\Symfony\Requeueing\DoctrineQueue;
 use RedisLock\Symfony\Requeueing\Waker;
 use RedisLock\Symfony\Support\Connections;
@@ -10,6 +12,7 @@ use Symfony\Component\DependencyInjection\Argument\IteratorArgument;
 use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\DependencyInjection\Definition;
 use Symfony\Component\DependencyInjection\Reference;
 
 /**
@@ -59,5 +62,9 @@ final class ConnectionsPass implements CompilerPassInterface
 			$queues[$tags[0]['alias'] ?? $id] = new ServiceClosureArgument(new Reference(".redislock.queue.$id"));
 		}
 		$container->getDefinition(Waker::class)->replaceArgument(1, $queues);
+		if ($container->hasDefinition(ToolCommand::class)) {
+			$parked = new Definition(ParkedCount::class, [$queues]);
+			$container->getDefinition(ToolCommand::class)->setArgument('$parked', $parked);
+		}
 	}
 }

@@ -83,6 +83,23 @@ final class DoctrineQueue
 		}
 	}
 
+	/** @return array<string, string> the tag of each parked message, by a key that identifies its row */
+	public function parkedTags(): array
+	{
+		$sql = "SELECT id, headers FROM $this->table WHERE queue_name = ? AND delivered_at IS NULL AND headers LIKE ?";
+		$parameters = [$this->name, '%' . self::quote(ParkingSerializer::HEADER) . '%'];
+		$tags = [];
+		try {
+			foreach ($this->connection->iterateKeyValue($sql, $parameters) as $id => $headers) {
+				$row = spl_object_id($this->connection) . " $this->table $id";
+				$tags[$row] = (string) (json_decode($headers, true)[ParkingSerializer::HEADER] ?? '');
+			}
+		} catch (TableNotFoundException) {
+			// A transport creates its table on first use.
+		}
+		return $tags;
+	}
+
 	/**
 	 * @param array<string, string> $parked the parameters of IS_PARKED
 	 * @return array<mixed> ids

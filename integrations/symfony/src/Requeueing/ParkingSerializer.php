@@ -22,7 +22,7 @@ final class ParkingSerializer implements SerializerInterface
 	/** Stands in for the tag until the worker that has parked the message has finished with it. */
 	public const PENDING = 'redislock-pending';
 
-	private const HEADER = 'X-Redislock-Parked';
+	public const HEADER = 'X-Redislock-Parked';
 
 	public function __construct(private readonly SerializerInterface $inner)
 	{
