@@ -32,7 +32,7 @@ final class ParkedSummary
 	) {
 	}
 
-	/** @param array<string> $words the command line */
+	/** @param list<string> $words the command line */
 	public static function belongsTo(array $words): bool
 	{
 		return in_array(DoctorInput::command($words), ['ls', 'inspect'], true)
