@@ -45,7 +45,7 @@ final class Parking
 	) {
 		$this->history = WaitHistory::ofWorker();
 		$this->client = $store->client();
-		$this->tag = hash('xxh128', $store->lockPrefix() . $name);
+		$this->tag = ParkedCount::tag($store, $name);
 		$this->waiterName = "redislock:waiter:$this->tag:{$contention->job->getQueue()}";
 		$this->jobs = new ParkedJobs($contention->job, $this->tag, $longestDelay);
 	}

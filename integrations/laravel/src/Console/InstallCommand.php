@@ -1,0 +1,101 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Console;
+
+use Exception;
+use Illuminate\Console\Command;
+use Illuminate\Console\ConfirmableTrait;
+use Illuminate\Console\Scheduling\Schedule;
+use Illuminate\Support\Facades\Schema;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Laravel\Cache\LockStores;
+use RedisLock\Pdo\FenceGuard;
+
+/**
+ * Prepares an application for Fenced. Each step first looks whether it is needed, so a second run changes nothing.
+ *
+ * @internal
+ */
+final class InstallCommand extends Command
+{
+	use ConfirmableTrait;
+
+	protected $signature = 'redislock:install
+		{--force : Do not ask for confirmation in production}';
+
+	protected $description = 'Create the fence table, choose a Redis store for the locks, and check the setup';
+
+	public function handle(LockStores $stores): int
+	{
+		if (!$this->confirmToProceed()) {
+			return self::FAILURE;
+		}
+		$hasMigrated = $this->createTable();
+		(new StoreChoice($stores, $this->components))->make();
+		$this->showSchedule();
+		$status = $this->call('redislock', ['arguments' => ['doctor']]);
+		return $hasMigrated ? $status : self::FAILURE;
+	}
+
+	/** @return bool false if the migration has failed */
+	private function createTable(): bool
+	{
+		// The database may not exist yet, and migrate can create it.
+		if (rescue(static fn (): bool => Schema::hasTable(FenceGuard::DEFAULT_TABLE), false, report: false)) {
+			$this->components->info('The fence table exists.');
+			return true;
+		}
+		if ($this->findDefinition() === null) {
+			$this->call('vendor:publish', ['--tag' => 'redislock-migrations']);
+		}
+		$file = $this->findDefinition();
+		$isMigration = $file !== null && str_ends_with($file, '.php');
+		if (!$isMigration || !$this->confirm('Run the migration that creates the fence table?', true)) {
+			$this->components->warn('Run "php artisan migrate" to create the fence table.');
+			return true;
+		}
+		try {
+			// Only this one, because the application's own pending migrations may not be ready.
+			return $this->call('migrate', ['--path' => $file, '--realpath' => true, '--force' => true]) === 0;
+		} catch (Exception $problem) {
+			$this->components->error(Printable::text("The migration has failed: {$problem->getMessage()}"));
+			return false;
+		}
+	}
+
+	/** @return string|null the schema dump or the migration, of any name, that gives the default connection its table */
+	private function findDefinition(): ?string
+	{
+		$migrator = $this->laravel->make('migrator');
+		$migrations = $migrator->getMigrationFiles([...$migrator->paths(), database_path('migrations')]);
+		foreach ($migrations as $file) {
+			$code = php_strip_whitespace($file);
+			$isForDefault = preg_match('/protected \$connection ?=/', $code) !== 1;
+			if ($isForDefault && str_contains($code, FenceGuard::DEFAULT_TABLE)) {
+				return $file;
+			}
+		}
+		foreach (['sql', 'dump'] as $extension) {
+			$file = database_path('schema/' . config('database.default') . "-schema.$extension");
+			if (is_file($file) && str_contains((string) file_get_contents($file), FenceGuard::DEFAULT_TABLE)) {
+				return $file;
+			}
+		}
+		return null;
+	}
+
+	private function showSchedule(): void
+	{
+		foreach ($this->laravel->make(Schedule::class)->events() as $event) {
+			if (str_contains((string) $event->command, 'redislock:clean-up')) {
+				$this->components->info("The fence table's clean-up is scheduled.");
+				return;
+			}
+		}
+		$this->components->info("To schedule the fence table's clean-up, add this line to routes/console.php:");
+		$this->line("  Schedule::command('redislock:clean-up')->daily();");
+		$this->newLine();
+	}
+}
