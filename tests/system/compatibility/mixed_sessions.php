@@ -1,5 +1,5 @@
 <?php
-/* Requests of the last release and of the working tree share one session: its lock, its waiters and the mark of a logout. */
+/* Requests of the last release and of the working tree share a session: its lock, its waiters and a logout's mark. */
 declare(strict_types=1);
 
 require __DIR__ . '/versions.inc';
