@@ -6,11 +6,7 @@ namespace RedisLock\Common\Support;
 
 use Error;
 use RedisLock;
-use RedisLock\Client;
-use RedisLock\LockProvider;
-use RedisLock\MutexFactory;
 use RedisLock\Polyfill\Version;
-use ReflectionMethod;
 
 /**
  * What the locks of this PHP can do. They come from the extension or from the polyfill, or are missing.
@@ -51,26 +47,8 @@ final class Capabilities
 	}
 
 	/** Whether leases are renewed in the background. The polyfill instead makes one lease last for all of renewFor. */
-	public static function renews(bool $withLogin = false): bool
+	public static function renews(): bool
 	{
-		return extension_loaded('redislock') && !($withLogin && phpversion('redislock') === '1.0.0');
-	}
-
-	/** Whether Client takes the fenceRetention argument, which was added in 1.2. */
-	public static function takesFenceRetention(): bool
-	{
-		return (new ReflectionMethod(Client::class, '__construct'))->getNumberOfParameters() >= 8;
-	}
-
-	/** @return array{label?: string|null} to unpack into lock() or semaphore(). Version 1.0 has no such argument */
-	public static function label(MutexFactory $client, ?string $label): array
-	{
-		return $client instanceof LockProvider ? ['label' => $label] : [];
-	}
-
-	/** @return array<string, mixed> with the holder's details, which version 1.0 does not have */
-	public static function inspect(MutexFactory $client, string $name): array
-	{
-		return $client instanceof LockProvider ? $client->inspect($name, details: true) : $client->inspect($name);
+		return extension_loaded('redislock');
 	}
 }
