@@ -35,10 +35,10 @@ final class Cause
 	 * Returns why a lock is lost, including the error of its last renewal. Returns null if it is held, or if the cause
 	 * is unknown. Call this before the release.
 	 */
-	public static function ofLoss(?object $lock): ?string
+	public static function ofLoss(?GuardedMutex $lock): ?string
 	{
 		try {
-			if ($lock instanceof GuardedMutex && !$lock->isHeld()) {
+			if ($lock !== null && !$lock->isHeld()) {
 				$lock->assertHeld();
 			}
 			return null;

@@ -112,7 +112,8 @@ final class Fences
 		try {
 			$inTime = $lock->isHeld();
 			// Only the lock knows whether its lease expired or a renewal found it gone.
-			$reason = !$inTime && !$told && (Capabilities::renews() || $worked < $lease) ? Cause::ofLoss($lock) : null;
+			$knowsCause = !$lock instanceof LocalFence && (Capabilities::renews() || $worked < $lease);
+			$reason = !$inTime && !$told && $knowsCause ? Cause::ofLoss($lock) : null;
 			if ($lock instanceof LocalFence && $worked < $lease) {
 				$reason = 'it was released by force, or a test has let it expire';
 			}
