@@ -13,7 +13,6 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
-use ReflectionClass;
 
 /** What happens to a fenced job that finds its lock held. */
 final class ContentionTest extends QueueTestCase
@@ -87,7 +86,16 @@ final class ContentionTest extends QueueTestCase
 	public function testAnotherQueueDriverIsRefused(): void
 	{
 		$job = new PlainJob('a');
-		$job->setJob((new ReflectionClass(BeanstalkdJob::class))->newInstanceWithoutConstructor());
+		$job->setJob(new class extends BeanstalkdJob {
+			public function __construct()
+			{
+			}
+
+			public function getRawBody(): string
+			{
+				return '{}';
+			}
+		});
 		$this->expectExceptionMessage('requeueFor() needs a redis or database queue');
 		(new Fenced('a'))->requeueFor(60)->handle($job, fn () => null);
 	}
