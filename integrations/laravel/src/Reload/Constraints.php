@@ -24,6 +24,9 @@ final class Constraints
 	/** @var WeakMap<Model, array<string, Closure|null>> */
 	private WeakMap $models;
 
+	/** @var array<string, array<string, true>> by class: the relations that have been loaded eagerly */
+	private array $eager = [];
+
 	public function __construct()
 	{
 		$this->models = new WeakMap();
@@ -42,6 +45,9 @@ final class Constraints
 			if ($frame['function'] === 'eagerLoadRelation' && isset($frame['args'][2])) {
 				[$models, $name, $closure] = $frame['args'];
 				$constraint = $closure instanceof Closure && self::hasOwnClosure($closure) ? $closure : null;
+				if ($models !== []) {
+					$this->eager[reset($models)::class][$name] = true;
+				}
 			} elseif ($frame['function'] === 'getRelationshipFromMethod') {
 				// A lazy load replaces what an earlier closure has loaded.
 				$models = [$frame['object']];
@@ -61,6 +67,11 @@ final class Constraints
 	public function of(Model $model, string $relation): ?Closure
 	{
 		return $this->models[$model][$relation] ?? null;
+	}
+
+	public function wasEager(Model $model, string $relation): bool
+	{
+		return isset($this->eager[$model::class][$relation]);
 	}
 
 	/** Eloquent wraps the application's closures in its own, and has some for a plain load too. */

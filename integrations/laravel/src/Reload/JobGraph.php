@@ -28,17 +28,11 @@ final class JobGraph
 	/** @var array<int, Model> */
 	public array $models = [];
 
-	/** @var array<int, array<int, true>> by model: the nearest owners above it, or 0 where there is none */
-	public array $owners = [];
+	/** @var array<int, Place> by model */
+	private array $places = [];
 
-	/** @var array<int, object> by model: the nearest closure or object with SerializesModels above it */
-	public array $holders = [];
-
-	/** @var array<int, array-key> by model: the variable of its holder, if Laravel would queue the model by its key */
-	public array $variables = [];
-
-	/** @var array<int, list<array{Collection<array-key, mixed>, array-key}>> by model: its places in collections */
-	public array $memberships = [];
+	/** @var array<int, Place> those of the models that the job holds more than once */
+	private array $merged = [];
 
 	/** @var array<int, object> holds the objects, so that their IDs stay unique */
 	private array $visited = [];
@@ -47,6 +41,11 @@ final class JobGraph
 	public function __construct(mixed $job, private readonly WeakMap $given)
 	{
 		$this->visit($job, 0, null, null, 0);
+	}
+
+	public function placeOf(Model $model): Place
+	{
+		return $this->places[spl_object_id($model)];
 	}
 
 	public function has(object $object): bool
@@ -64,36 +63,35 @@ final class JobGraph
 				}
 			}
 		} elseif ($value instanceof Model) {
-			$this->add($value, $owner, $holder, $variable);
+			$this->add($value, new Place($owner, $holder, $variable));
 		} elseif (is_object($value) && !$this->has($value)) {
 			$this->visited[spl_object_id($value)] = $value;
 			$owner = isset($this->given[$value]) ? spl_object_id($value) : $owner;
 			$isHolder = $value instanceof Closure || Restorer::is($value);
 			$hasVariables = $isHolder && Restorer::queuesAsUsual($value);
+			$holder = $isHolder ? $value : $holder;
+			$ofMembers = $value instanceof Collection && !$hasVariables
+				? new Place($owner, $holder, $value instanceof EloquentCollection ? $variable : null, $value)
+				: null;
 			foreach (self::partsOf($value) as $key => $part) {
 				if ($part instanceof Model && $value instanceof Collection) {
-					$this->memberships[spl_object_id($part)][] = [$value, $key];
+					$this->add($part, $ofMembers ?? new Place($owner, $holder, $key, $value));
+				} elseif (is_object($part) || (is_array($part) && $part !== [])) {
+					$this->visit($part, $owner, $holder, $hasVariables ? $key : null, 0);
 				}
-				$isMember = $value instanceof EloquentCollection && $part instanceof Model;
-				$place = $hasVariables ? $key : ($isMember ? $variable : null);
-				$this->visit($part, $owner, $isHolder ? $value : $holder, $place, 0);
 			}
 		}
 	}
 
-	private function add(Model $model, int $owner, ?object $holder, int|string|null $variable): void
+	private function add(Model $model, Place $place): void
 	{
-		if (!$model->exists) {
-			return;
-		}
 		$id = spl_object_id($model);
-		$this->models[$id] = $model;
-		$this->owners[$id][$owner] = true;
-		if ($holder !== null && !isset($this->variables[$id])) {
-			$this->holders[$id] = $holder;
-			if ($variable !== null) {
-				$this->variables[$id] = $variable;
-			}
+		if (isset($this->places[$id])) {
+			$this->places[$id] = $this->merged[$id] ??= clone $this->places[$id];
+			$this->places[$id]->add($place);
+		} elseif ($model->exists) {
+			$this->models[$id] = $model;
+			$this->places[$id] = $place;
 		}
 	}
 

@@ -187,7 +187,7 @@ final class Origin
 	private function currentSettings(): array
 	{
 		// Not the facade, which keeps the old repository if a tenant binds its own.
-		return config('database.connections')[$this->name] ?? [];
+		return config()->get('database')['connections'][$this->name] ?? [];
 	}
 
 	/** @return list<mixed> */

@@ -14,7 +14,7 @@ use Illuminate\Database\Eloquent\Model;
 final class Repetition
 {
 	/** @var array<int, true> by object ID: for each restoration, its innermost owner that the job still has */
-	private array $owners = [];
+	public array $owners = [];
 
 	/** @var array<int, Model> by object ID: the models that these owners have received with their values */
 	private array $snapshots = [];
@@ -25,8 +25,16 @@ final class Repetition
 	/** False if middleware has only unserialized objects that the job does not have, such as a batch's callbacks. */
 	public bool $isForJob = false;
 
-	private function __construct(public readonly Restoration $first, private readonly JobGraph $graph)
-	{
+	/** @var class-string<Model> */
+	private readonly string $class;
+
+	/** @param string $origins equal for all that have read from the same databases */
+	private function __construct(
+		public readonly Restoration $first,
+		public readonly string $origins,
+		private readonly JobGraph $graph,
+	) {
+		$this->class = $first->modelClass();
 	}
 
 	/** @return list<self> */
@@ -40,7 +48,7 @@ final class Repetition
 			$caller = $restorer === null || Restorer::restoresAsUsual($restorer) ? 0 : spl_object_id($restorer);
 			$origins = implode(' ', array_map(spl_object_id(...), $restoration->origins));
 			$call = "$caller $origins " . serialize($restoration->identifier);
-			$group = $groups[$call] ??= new self($restoration, $graph);
+			$group = $groups[$call] ??= new self($restoration, $origins, $graph);
 			$group->count++;
 			$group->isForJob = $group->isForJob || !$restoration->isInMiddleware || $restoration->owners === [];
 			foreach ($restoration->owners as $reference) {
@@ -56,17 +64,46 @@ final class Repetition
 		return array_values($groups);
 	}
 
+	/**
+	 * Divides a huge collection, so that the job does not have all its models in memory twice.
+	 *
+	 * @return list<mixed> the identifier's ID for each call
+	 */
+	public function parts(): array
+	{
+		$identifier = $this->first->identifier;
+		return Restorer::isOneQuery($this->first->restorer?->get(), $identifier) && !$this->first->pivotColumns()
+			? array_chunk($identifier->id, Batches::KEYS_PER_QUERY)
+			: [$identifier->id];
+	}
+
 	/** Whether the model is inside an object that the restoration was for, and has not come there with its values. */
 	public function isInOwner(Model $model): bool
 	{
-		$id = spl_object_id($model);
-		return array_intersect_key($this->graph->owners[$id], $this->owners) !== [] && !isset($this->snapshots[$id]);
+		return array_intersect_key($this->graph->placeOf($model)->owners, $this->owners) !== []
+			&& !isset($this->snapshots[spl_object_id($model)]);
 	}
 
 	/** Whether a model of one of the restored rows is the restored object or a copy of it, and not a snapshot. */
 	public function covers(Model $model): bool
 	{
-		return isset($this->graph->variables[spl_object_id($model)]) || $this->isInOwner($model);
+		return $this->graph->placeOf($model)->variable !== null || $this->isInOwner($model);
+	}
+
+	/**
+	 * @param array<Model> $models the job's objects of a row
+	 * @return array<Model> those that the fresh model of that row is for
+	 */
+	public function covered(array $models, Model $fresh): array
+	{
+		$covered = [];
+		foreach ($models as $model) {
+			if (($model instanceof $this->class || $model instanceof $fresh) && $this->covers($model)) {
+				$covered[] = $model;
+			}
+		}
+		// Another class can read the same table in its own way, but the row may also have changed its class.
+		return $covered ?: array_filter($models, $this->isInOwner(...));
 	}
 
 	/**
@@ -79,6 +116,6 @@ final class Repetition
 		$loaded = $model->getQueueableRelations();
 		$queued = (array) $this->first->identifier->relations;
 		$relations = count(array_intersect($queued, $loaded)) - count(array_diff($queued, $loaded));
-		return [$this->isInOwner($model), $model::class === $this->first->modelClass(), $relations];
+		return [$this->isInOwner($model), $model::class === $this->class, $relations];
 	}
 }

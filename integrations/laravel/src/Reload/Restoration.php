@@ -33,9 +33,7 @@ final class Restoration
 	/** @return class-string<Model> */
 	public function modelClass(): string
 	{
-		$identifier = $this->identifier;
-		// @phpstan-ignore function.alreadyNarrowedType, return.type (Laravel 11 has no morph aliases here)
-		return method_exists($identifier, 'getClass') ? $identifier->getClass() : $identifier->class;
+		return Restorer::classOf($this->identifier);
 	}
 
 	/** @return list<string>|null for a pivot without a key, the columns that Laravel's ID of it names */

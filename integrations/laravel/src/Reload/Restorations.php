@@ -74,7 +74,7 @@ final class Restorations
 	public function modelsIn(array $data): array
 	{
 		$graph = new JobGraph($data, $this->given);
-		return array_intersect_key($graph->models, array_filter($graph->owners, static fn ($all) => isset($all[0])));
+		return array_filter($graph->models, static fn (Model $one): bool => isset($graph->placeOf($one)->owners[0]));
 	}
 
 	/**

@@ -63,12 +63,32 @@ final class Restorer
 		return !(self::$overrides[$object::class][self::RESTORING[0]] ?? self::overrides($object, self::RESTORING));
 	}
 
-	/** @return Collection<int, Model> */
+	/** @return class-string<Model> */
+	public static function classOf(ModelIdentifier $identifier): string
+	{
+		// @phpstan-ignore function.alreadyNarrowedType, return.type (Laravel 11 has no morph aliases here)
+		return method_exists($identifier, 'getClass') ? $identifier->getClass() : $identifier->class;
+	}
+
+	/** Whether it names a collection whose restoration does no more than read the rows of its keys. */
+	public static function isOneQuery(?object $restorer, ModelIdentifier $identifier): bool
+	{
+		return is_array($identifier->id) && $identifier->relations === []
+			&& ($restorer === null || self::restoresAsUsual($restorer));
+	}
+
+	/** @return Collection<int, Model> in any order */
 	public static function restore(?object $restorer, ModelIdentifier $identifier): Collection
 	{
-		$isList = is_array($identifier->id);
-		// Pass a copy, because an own method can change its argument.
-		$found = self::call($restorer, $isList ? 'restoreCollection' : 'restoreModel', clone $identifier);
+		if (self::isOneQuery($restorer, $identifier)) {
+			// Only send Laravel's query. It would go on to sort the models, which takes as long as reading them.
+			$model = (new (self::classOf($identifier))())->setConnection($identifier->connection);
+			$found = (new self())->getQueryForModelRestoration($model, $identifier->id)->useWritePdo()->get();
+		} else {
+			$method = is_array($identifier->id) ? 'restoreCollection' : 'restoreModel';
+			// Pass a copy, because an own method can change its argument.
+			$found = self::call($restorer, $method, clone $identifier);
+		}
 		$found = is_iterable($found) ? [...$found] : [$found];
 		return new Collection(array_values(array_filter($found, static fn ($one): bool => $one instanceof Model)));
 	}

@@ -43,15 +43,26 @@ final class RowKey
 	 */
 	public static function of(Model $model, ?array $columns = null): ?string
 	{
-		if ($columns === null && self::hasOwnId($model)) {
+		if ($columns === null && (self::$hasOwnId[$model::class] ?? self::hasOwnId($model))) {
 			$isClean = $model->getAttributes() === $model->getRawOriginal();
 			$id = self::ownId($isClean ? $model : (clone $model)->setRawAttributes($model->getRawOriginal()));
 			if ($id !== null) {
 				return $id;
 			}
 		}
+		$name = $columns ?? $model->getKeyName();
+		if (is_string($name)) {
+			$value = $model->getRawOriginal()[$name] ?? null;
+			return $value === null ? null : self::text($value);
+		}
 		$key = self::values($model, $columns);
 		return $key === [] ? null : self::text(count($key) === 1 ? reset($key) : $key);
+	}
+
+	/** Models of one kind can be read with one query. */
+	public static function kindOf(Model $model): string
+	{
+		return $model::class . " {$model->getConnectionName()} {$model->getTable()}";
 	}
 
 	/** Such a model's $primaryKey can be missing, or name only one of several columns. */

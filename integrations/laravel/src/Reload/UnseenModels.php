@@ -28,8 +28,8 @@ final class UnseenModels
 
 	public function mayBeRestored(Model $model): bool
 	{
-		$holder = $this->graph->holders[spl_object_id($model)] ?? null;
-		$variable = $this->graph->variables[spl_object_id($model)] ?? null;
+		$holder = $this->graph->placeOf($model)->holder;
+		$variable = $this->graph->placeOf($model)->variable;
 		if ($holder === null || $model->wasRecentlyCreated) {
 			return false;
 		}
@@ -51,24 +51,23 @@ final class UnseenModels
 	public function compare(array $models, CurrentRows $rows): void
 	{
 		$groups = [];
-		foreach ($models as $id => $model) {
-			$isMember = isset($this->graph->memberships[$id]);
-			$list = $isMember ? spl_object_id($this->graph->memberships[$id][0][0]) : $id;
+		foreach ($models as $model) {
+			$list = spl_object_id($this->graph->placeOf($model)->collections[0] ?? $model);
 			if (RowKey::of($model) !== null) {
 				$groups["$list " . $model::class . " {$model->getConnectionName()}"][] = $model;
 			}
 		}
 		foreach ($groups as $group) {
 			$first = $group[0];
-			$holder = $this->graph->holders[spl_object_id($first)] ?? null;
-			$value = isset($this->graph->memberships[spl_object_id($first)]) ? $first->newCollection($group) : $first;
+			$holder = $this->graph->placeOf($first)->holder;
+			$value = $this->graph->placeOf($first)->collections === [] ? $first : $first->newCollection($group);
 			try {
 				$found = $rows->read($first, static fn (): object => Restorer::roundTrip($holder, $value))[0] ?? $group;
 			} catch (ModelNotFoundException) {
 				$found = [];
 			}
 			$current = collect($found)->keyBy(static fn (Model $one): string => (string) RowKey::of($one));
-			$merge = new Merge($rows);
+			$merge = new Merge($rows, new Batches($rows, $models));
 			foreach ($group as $model) {
 				$fresh = $current[(string) RowKey::of($model)] ?? null;
 				if ($fresh === null || $merge->model($model, $fresh)) {
