@@ -83,5 +83,6 @@ foreach ([3, FEW, MANY] as $messages) {
 }
 $shop->stop();
 $growth = $counts[MANY] / $counts[FEW];
-printf("\n2,000 messages take %.1f billion instructions, or %.1f times as many as 200.\n", $counts[MANY] / 1e9, $growth);
+$billions = $counts[MANY] / 1e9;
+printf("\n2,000 messages take %.1f billion instructions, or %.1f times as many as 200.\n", $billions, $growth);
 exit((int) ($worst > MAX_RATIO || $growth > MAX_GROWTH));

@@ -244,7 +244,7 @@ final class Locker
 		$dispatch->held = $held;
 		$dispatch->isBorrowed = $lender !== null;
 		$this->checkpoints->add($held->lock);
-		if ($required->fenceWrites && $this->writes !== null) {
+		if ($required->fenceWrites) {
 			$dispatch->claim ??= $lender->claim ?? $this->writes->claim($required->name, (int) $held->mutex->fence());
 			$dispatch->scope = $dispatch->mayLockLate ? $this->writes->open($dispatch->claim) : null;
 			$this->writes->refuseOldSnapshot($dispatch->claim, $envelope);

@@ -30,7 +30,8 @@ final class Kernel extends BaseKernel
 
 	private function configureContainer(ContainerConfigurator $container): void
 	{
-		preg_match('/^```yaml\n(.*?)^```/ms', file_get_contents(__DIR__ . '/../../../../examples/symfony-recipes.md'), $block);
+		$page = file_get_contents(__DIR__ . '/../../../../examples/symfony-recipes.md');
+		preg_match('/^```yaml\n(.*?)^```/ms', $page, $block);
 		$container->extension('framework', Yaml::parse($block[1])['framework'] + [
 			'secret' => 'test',
 			'http_method_override' => false,
