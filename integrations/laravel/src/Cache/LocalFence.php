@@ -8,6 +8,7 @@ use Illuminate\Cache\DatabaseStore;
 use Illuminate\Cache\FileStore;
 use Illuminate\Cache\Lock as BaseLock;
 use Illuminate\Contracts\Cache\Lock as LockContract;
+use RedisLock\Common\Support\Host;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use ReflectionMethod;
 
@@ -24,7 +25,7 @@ final class LocalFence
 
 	private ?LockContract $lock = null;
 
-	/** @var array{name: string, pid: int|false, since: float, until: int}|null of a lock that is no ArrayLock, while we have it */
+	/** @var array{name: string, pid: int, since: float, until: int}|null of a lock that is no ArrayLock, while we have it */
 	private ?array $held = null;
 
 	/** Several jobs can hold it at the same time, as a Semaphore. */
@@ -45,7 +46,7 @@ final class LocalFence
 	/** dd() and exit skip the job's `finally`. A forked child leaves the lock to its parent. */
 	public function __destruct()
 	{
-		if ($this->held !== null && $this->held['pid'] === getmypid()) {
+		if ($this->held !== null && $this->held['pid'] === Host::processId()) {
 			if ($this->store instanceof DatabaseStore) {
 				// An open transaction, such as that of once(), will never commit, and would undo the release.
 				DatabaseConnections::rollBackTo([]);
@@ -109,7 +110,7 @@ final class LocalFence
 	{
 		$lock = $this->store->lock($name, $seconds);
 		$this->lock = $lock->get() ? $lock : null;
-		$held = ['name' => $name, 'pid' => getmypid(), 'since' => $this->held['since'] ?? microtime(true), 'until' => time() + $seconds];
+		$held = ['name' => $name, 'pid' => Host::processId(), 'since' => $this->held['since'] ?? microtime(true), 'until' => time() + $seconds];
 		$this->held = $this->lock === null || $lock instanceof ArrayLock ? null : $held;
 		return $this->lock !== null;
 	}
