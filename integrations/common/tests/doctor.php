@@ -30,5 +30,8 @@ foreach (glob(__DIR__ . '/../../../tool/Commands/*.php') as $file) {
 		same("$name doctor", $line("$name doctor", [20.0]), "$name, for a lock named doctor");
 	}
 }
+$isOnOurs = fn (string $line) => DoctorInput::runsOnApplicationLocks(explode(' ', $line));
+same([true, true], array_map($isOnOurs, ['run job true', 'run job -- mkdir -p folder']), 'options of the job');
+same([false, false, false], array_map($isOnOurs, ['run -p a: job', 'run --servers=x job', 'ls']), 'other locks');
 done();
 exit(Checks::$failed === 0 ? 0 : 1);

@@ -36,6 +36,17 @@ final class DoctorInput
 		return current(array_intersect($words, ['doctor', ...self::OTHER_COMMANDS])) ?: null;
 	}
 
+	/**
+	 * Whether the line is `run` with the application's servers and prefix. The words after "--" belong to the job.
+	 *
+	 * @param array<string> $words the command line
+	 */
+	public static function runsOnApplicationLocks(array $words): bool
+	{
+		$options = array_slice($words, 0, (int) array_search('--', array_values($words), true) ?: null);
+		return self::command($words) === 'run' && preg_grep('/^(-[ps]|--prefix|--servers)/', $options) === [];
+	}
+
 	/** @return array<string, string> */
 	public function environment(): array
 	{

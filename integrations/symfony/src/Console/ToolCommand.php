@@ -80,8 +80,7 @@ final class ToolCommand extends Command
 		$words = array_slice($words, (int) array_search('redislock', $words, true) + 1);
 		// The job of `run` may have any name, and must not get a timeout that was chosen for web requests.
 		$command = DoctorInput::command($words);
-		$options = array_slice($words, 0, array_search('--', $words, true) ?: null);
-		if ($command === 'run' && preg_grep('/^(-[ps]|--prefix|--servers)/', $options) === []) {
+		if (DoctorInput::runsOnApplicationLocks($words)) {
 			$this->audit?->beforeRun();
 		}
 		if ($command === 'doctor') {
