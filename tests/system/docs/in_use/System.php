@@ -28,7 +28,17 @@ final class System
 	 */
 	public function follow(Section $section, array $steps = [], ?string $setting = null): void
 	{
-		$section->follow(function (array $words) use ($section): void {
+		$lines = [];
+		// A checklist may say this in its own words, instead of linking to "Persisting changes".
+		$steps['/edit the configuration file|add both settings to `redis.conf`/'] = function () use (&$lines): void {
+			foreach ($this->watched->servers as $server) {
+				array_map($server->addToFile(...), $lines);
+			}
+		};
+		$section->follow(function (array $words) use ($section, &$lines): void {
+			if (array_slice($words, 0, 2) === ['CONFIG', 'SET']) {
+				$lines[] = implode(' ', array_slice($words, 2));
+			}
 			$servers = $words[0] === 'SENTINEL' ? $this->watched->sentinels : $section->choose($this->awake());
 			foreach ($servers as $server) {
 				$server->connect()->must(...str_replace('mymaster', Watched::NAME, $words));
@@ -41,10 +51,21 @@ final class System
 		}
 	}
 
+	public function waitForFiles(): void
+	{
+		foreach ($this->awake() as $server) {
+			wait_until(fn () => self::hasWrittenItsFile($server), 'the append-only file is written');
+		}
+	}
+
 	/** Restarts the replicas and then the master. Returns whether the replicas and sentinels have found it again. */
 	public function restart(): bool
 	{
 		foreach (array_reverse($this->awake()) as $server) {
+			// Redis refuses to stop while it writes its first file, so the shutdown would never return.
+			if (!self::hasWrittenItsFile($server)) {
+				throw new RuntimeException('the text does not wait for the append-only file before a restart');
+			}
 			$server->shutDown();
 			$server->boot();
 		}
@@ -84,6 +105,12 @@ final class System
 		$master = $this->watched->master();
 		$isReplica = fn (RedisServer $server) => $server !== $master && $server->isAwake();
 		return [$master, ...array_filter($this->watched->servers, $isReplica)];
+	}
+
+	private static function hasWrittenItsFile(RedisServer $server): bool
+	{
+		$info = $server->connect()->info('persistence');
+		return $info['aof_rewrite_in_progress'] === '0' && $info['aof_rewrite_scheduled'] === '0';
 	}
 
 	private function sentinelsSeeMaster(): bool

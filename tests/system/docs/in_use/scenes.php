@@ -6,21 +6,13 @@ declare(strict_types=1);
 
 const SNAPSHOTS = ['save' => ['3600', '1']];
 
-function has_written_its_file(RedisServer $server): bool
-{
-	$info = $server->connect()->info('persistence');
-	return $info['aof_rewrite_in_progress'] === '0' && $info['aof_rewrite_scheduled'] === '0';
-}
+/** The ways in which a page tells its reader to wait for the first append-only file. */
+const WAIT_FOR_FILE = '/Wait until|let it finish|Once `INFO persistence` shows/';
 
 function persistence(string $scene, Section $section): void
 {
 	$system = new System($scene, SNAPSHOTS);
-	$wait = function () use ($system): void {
-		foreach ($system->awake() as $server) {
-			wait_until(fn () => has_written_its_file($server), 'the append-only file is written');
-		}
-	};
-	$system->follow($section, ['/Wait until/' => $wait], 'appendonly');
+	$system->follow($section, [WAIT_FOR_FILE => $system->waitForFiles(...)], 'appendonly');
 	if ($system->restart()) {
 		$system->failOver();
 		$system->expectSetting('appendonly', 'yes');
@@ -40,7 +32,8 @@ function eviction(string $scene, Section $section): void
 	};
 	$fillCache();
 	$system->follow($section, [
-		'/first move any cache/' => function () use (&$hasCache): void {
+		WAIT_FOR_FILE => $system->waitForFiles(...),
+		'/first \[?move (any|the) cache/' => function () use (&$hasCache): void {
 			$hasCache = false;
 		},
 		'/[Dd]elete the keys/' => function () use ($system): void {
