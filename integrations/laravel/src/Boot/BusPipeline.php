@@ -11,34 +11,38 @@ use Illuminate\Pipeline\Pipeline;
 use Illuminate\Queue\Jobs\SyncJob;
 use ReflectionProperty;
 
+use function is_array;
+use function is_object;
+use function method_exists;
+
 /**
- * Gives the bus a pipe for the jobs whose middleware Laravel skips. Other jobs do not get that pipe, which would make
- * an empty job a tenth more expensive.
+ * Gives the bus the locks of a job whose middleware Laravel skips. A pipe for all jobs would make an empty job a tenth
+ * more expensive.
  *
  * @internal
  */
 final class BusPipeline extends Pipeline
 {
-	private function __construct(Container $container, private readonly Closure $pipe)
+	private function __construct(Container $container, private readonly Closure $locksOf)
 	{
 		parent::__construct($container);
 	}
 
 	/**
-	 * The pipe goes first, so that a lock surrounds another pipe's transaction. The bus has no method for that.
+	 * The locks go first, so that they surround another pipe's transaction. The bus has no method for that.
 	 *
-	 * @param Closure(object, Closure): mixed $pipe
+	 * @param Closure(object): array<object> $locksOf
 	 */
-	public static function install(Bus $bus, Container $container, Closure $pipe): void
+	public static function install(Bus $bus, Container $container, Closure $locksOf): void
 	{
 		$pipeline = new ReflectionProperty(Bus::class, 'pipeline');
 		if ($bus::class === Bus::class && $pipeline->getValue($bus)::class === Pipeline::class) {
-			$pipeline->setValue($bus, new self($container, $pipe));
+			$pipeline->setValue($bus, new self($container, $locksOf));
 			return;
 		}
 		// A subclass may run its pipes in its own way.
 		$first = static fn (mixed $job, Closure $next): mixed =>
-			self::isSkipped($job) ? $pipe($job, $next) : $next($job);
+			(new self($container, $locksOf))->send($job)->through([])->then($next);
 		$bus->pipeThrough([$first, ...(new ReflectionProperty(Bus::class, 'pipes'))->getValue($bus)]);
 	}
 
@@ -46,19 +50,14 @@ final class BusPipeline extends Pipeline
 	public function through($pipes): static
 	{
 		$this->pipes = is_array($pipes) ? $pipes : func_get_args();
-		if (self::isSkipped($this->passable)) {
-			array_unshift($this->pipes, $this->pipe);
+		$job = $this->passable;
+		if (is_object($job) && (method_exists($job, 'middleware') || !empty($job->middleware))) {
+			// The bus gives an empty SyncJob to a job that has not come from a queue.
+			$queued = $job->job ?? null;
+			if ($queued === null || ($queued instanceof SyncJob && $queued->getRawBody() === '[]')) {
+				$this->pipes = [...($this->locksOf)($job), ...$this->pipes];
+			}
 		}
 		return $this;
-	}
-
-	/** Whether the job has middleware, and may not have come from a queue. The bus gives it an empty SyncJob then. */
-	private static function isSkipped(mixed $job): bool
-	{
-		if (!is_object($job) || (!method_exists($job, 'middleware') && empty($job->middleware))) {
-			return false;
-		}
-		$queued = $job->job ?? null;
-		return $queued === null || ($queued instanceof SyncJob && $queued->getRawBody() === '[]');
 	}
 }

@@ -19,9 +19,8 @@ final class SkippedMiddleware
 	private const DEPTH = 40;
 
 	/**
-	 * @template T of object
-	 * @param class-string<T> $class
-	 * @return array<T> the job's middleware of that class, unless a queue has run it already
+	 * @param class-string $class the middleware whose failure counts
+	 * @return array<mixed> the job's middleware, unless a queue has run it already
 	 */
 	public static function of(object $job, string $class): array
 	{
@@ -29,12 +28,6 @@ final class SkippedMiddleware
 		if (!isset($job->job) && self::isFromQueue()) {
 			return [];
 		}
-		return array_filter(self::middlewareOf($job, $class), static fn (mixed $one): bool => $one instanceof $class);
-	}
-
-	/** @return array<mixed> */
-	private static function middlewareOf(object $job, string $class): array
-	{
 		$listed = is_array($job->middleware ?? null) ? $job->middleware : [];
 		try {
 			return [...method_exists($job, 'middleware') ? $job->middleware() : [], ...$listed];
