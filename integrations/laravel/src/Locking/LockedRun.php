@@ -182,7 +182,7 @@ final class LockedRun
 	{
 		// A test may have no database at all.
 		if (!Environment::isTest()) {
-			$name = (string) Config::get('database.default');
+			$name = (string) (Config::getFacadeRoot()->get('database')['default'] ?? '');
 			if (in_array($name, $this->connections, true)) {
 				TableAccess::require($name, $this->terms->fencesByDefault());
 			}

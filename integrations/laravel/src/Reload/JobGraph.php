@@ -15,6 +15,9 @@ use SplDoublyLinkedList;
 use SplObjectStorage;
 use WeakMap;
 
+use function is_array;
+use function is_object;
+
 /**
  * The stored models that a job holds, and where it holds them. It looks at no string. Its arrays have object IDs as
  * their keys.
@@ -58,7 +61,7 @@ final class JobGraph
 		if (is_array($value)) {
 			// An array can hold a reference to itself.
 			foreach ($depth < self::MAX_ARRAY_DEPTH ? $value : [] as $item) {
-				if (!is_scalar($item)) {
+				if (is_array($item) || is_object($item)) {
 					$this->visit($item, $owner, $holder, null, $depth + 1);
 				}
 			}

@@ -10,6 +10,7 @@ use Illuminate\Support\ConfigurationUrlParser;
 use PDO;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\DatabaseConnections;
+use RedisLock\Pdo\Sql\Glance;
 use WeakMap;
 
 /**
@@ -24,9 +25,6 @@ final class Origin
 		'driver', 'url', 'host', 'port', 'unix_socket', 'database', 'prefix', 'username', 'search_path', 'schema',
 		'write',
 	];
-
-	private const SWITCH = '/^\s*+(use\s|(re)?set\s+(session\s+|local\s+)?(search_path|schema)\b'
-		. '|select\s+(pg_catalog\.)?set_config\s*\(\s*\'search_path\')/i';
 
 	/** @var WeakMap<Job, array<string, self>>|null */
 	private static ?WeakMap $jobs = null;
@@ -120,12 +118,18 @@ final class Origin
 	/** @param bool $isRestored false: a model may have been read while the job was elsewhere */
 	public function matches(Connection $db, bool $isRestored = true): bool
 	{
-		$hasSwitched = (self::$switches[$db] ?? 0) !== $this->state[3] && $this->hasSameSettings();
+		return $this->hasSameSettings() && $this->hasSameState($db, $isRestored);
+	}
+
+	/** As matches(), for a caller that has just asked hasSameSettings(). */
+	public function hasSameState(Connection $db, bool $isRestored): bool
+	{
+		$hasSwitched = (self::$switches[$db] ?? 0) !== $this->state[3];
 		if ($hasSwitched && $this->schema !== null && self::ask($db, $this->schema[0]) === $this->schema) {
 			// The database says that those statements have changed nothing.
 			self::$switches?->offsetSet($db, $this->state[3]);
 		}
-		return $this->hasSameSettings() && self::stateOf($db) === $this->state && ($isRestored || !$this->wasLeft);
+		return self::stateOf($db) === $this->state && ($isRestored || !$this->wasLeft);
 	}
 
 	/** @return Connection|null a second connection; null unless it certainly shows the rows that the first one showed */
@@ -158,7 +162,7 @@ final class Origin
 	/** Records the current schema before a statement switches it. Only a job that does so pays for this query. */
 	private static function beforeStatement(mixed $sql, mixed $bindings, Connection $db): void
 	{
-		if (preg_match(self::SWITCH, $sql) !== 1) {
+		if (!Glance::beginsWithSchemaSwitch((string) $sql)) {
 			return;
 		}
 		foreach (self::$jobs ?? [] as $origins) {
@@ -187,7 +191,7 @@ final class Origin
 	private function currentSettings(): array
 	{
 		// Not the facade, which keeps the old repository if a tenant binds its own.
-		return config()->get('database')['connections'][$this->name] ?? [];
+		return app('config')->get('database')['connections'][$this->name] ?? [];
 	}
 
 	/** @return list<mixed> */

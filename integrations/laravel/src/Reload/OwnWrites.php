@@ -8,6 +8,7 @@ use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Query\Builder;
 use Illuminate\Database\Query\Expression;
 use Illuminate\Support\Str;
+use RedisLock\Pdo\Sql\Glance;
 
 /**
  * Remembers what fenced code has updated, because its own change is no rival's. Such code often marks a row with a
@@ -36,9 +37,8 @@ final class OwnWrites
 	/** Whether the statement has to be added. */
 	public function mayUpdate(string $sql): bool
 	{
-		$this->hasDeleted = $this->hasDeleted || strncasecmp(ltrim($sql), 'delete', 6) === 0;
-		// An insert only counts as an upsert.
-		return stripos($sql, str_starts_with($sql, 'insert ') ? ' update ' : 'update') !== false;
+		$this->hasDeleted = $this->hasDeleted || Glance::beginsWithDelete($sql);
+		return Glance::mayUpdate($sql);
 	}
 
 	/** @return bool false if the write has to be added as a statement instead */
@@ -91,25 +91,29 @@ final class OwnWrites
 		if ($values === true || ($this->hasDeleted && $row[$column] === null)) {
 			return true;
 		}
-		$hasHad = static fn (mixed $value): bool => array_filter(
-			$values[$column] ?? [],
-			static fn (mixed $own): bool => StoredValue::mayBeSame($model, $column, $value, $own, wasSaved: true)
-				|| StoredValue::mayBeSame($model, $column, $own, $value, wasSaved: true),
-		) !== [];
-		if ($hasHad($model->getRawOriginal($column)) && $hasHad($row[$column])) {
+		$own = $values[$column] ?? [];
+		$original = $model->getRawOriginal($column);
+		if (self::includes($own, $original, $model, $column) && self::includes($own, $row[$column], $model, $column)) {
 			return true;
 		}
-		$table = preg_quote($model->getConnection()->getTablePrefix() . Str::afterLast($model->getTable(), '.'), '/');
-		$assigns = '/(?<!\w)' . preg_quote($column, '/') . '["`\]]?\s*+=/i';
+		$table = $model->getConnection()->getTablePrefix() . Str::afterLast($model->getTable(), '.');
 		foreach ($this->statements as $sql => $runs) {
-			// If PCRE gives up, the statement counts.
-			if (preg_match("/(?<!\\w)$table(?!\\w)/i", $sql) !== 0 && preg_match($assigns, $sql) !== 0) {
-				if (array_filter($runs, static fn (array $one): bool => self::allow($one, $model, $row)) !== []) {
-					return true;
-				}
+			if (Glance::mayAssign($sql, $table, $column) && self::allow($runs, $model, $row)) {
+				return true;
 			}
 		}
 		return false;
+	}
+
+	/** @param list<mixed> $own the values that our models have had in the column */
+	private static function includes(array $own, mixed $value, Model $model, string $column): bool
+	{
+		// Most values are stored as they were assigned, and the closer comparison is slow.
+		return in_array($value, $own, true) || array_filter(
+			$own,
+			static fn (mixed $one): bool => StoredValue::mayBeSame($model, $column, $value, $one, wasSaved: true)
+				|| StoredValue::mayBeSame($model, $column, $one, $value, wasSaved: true),
+		) !== [];
 	}
 
 	/** @return array<string, list<string>> by column. Empty if the statement can change any row */
@@ -125,31 +129,46 @@ final class OwnWrites
 				'In', 'InRaw' => count($where['values']) <= 100 ? $where['values'] : [],
 				default => [],
 			};
-			if ($values !== [] && is_string($where['column']) && array_filter($values, is_scalar(...)) === $values) {
-				$conditions[Str::afterLast($where['column'], '.')] = array_map(self::fold(...), array_values($values));
+			$folded = [];
+			foreach ($values as $value) {
+				if (!is_scalar($value)) {
+					continue 2;
+				}
+				$folded[] = self::fold($value);
+			}
+			if ($folded !== [] && is_string($where['column'])) {
+				$conditions[Str::afterLast($where['column'], '.')] = $folded;
 			}
 		}
 		return $conditions;
 	}
 
 	/**
-	 * @param array<string, list<string>> $conditions
+	 * Whether the conditions of any run allow the model's row.
+	 *
+	 * @param list<array<string, list<string>>> $runs
 	 * @param array<mixed> $row
 	 */
-	private static function allow(array $conditions, Model $model, array $row): bool
+	private static function allow(array $runs, Model $model, array $row): bool
 	{
 		// Only rely on the key and on integers that have not changed, because other values have many forms.
+		$key = array_map(self::fold(...), RowKey::values($model));
+		$original = $model->getRawOriginal();
 		$isSteady = static fn (mixed $value, int|string $column): bool => is_int($value)
-			&& $value === $model->getRawOriginal((string) $column)
-			&& !in_array(false, array_map(is_numeric(...), $conditions[$column] ?? []), true);
-		$steady = array_filter(array_intersect_key($row, $conditions), $isSteady, ARRAY_FILTER_USE_BOTH);
-		foreach (array_intersect_key(RowKey::values($model), $conditions) + $steady as $column => $value) {
-			// Loosely, because a database finds the row 7 for "007".
-			if (!in_array(self::fold($value), $conditions[$column])) {
-				return false;
+			&& $value === ($original[$column] ?? null);
+		$known = $key + array_map(self::fold(...), array_filter($row, $isSteady, ARRAY_FILTER_USE_BOTH));
+		// A loop usually saves the row that it has just updated.
+		foreach (array_reverse($runs) as $conditions) {
+			foreach ($conditions as $column => $values) {
+				// Loosely, because a database finds the row 7 for "007".
+				$differs = isset($known[$column]) && !in_array($known[$column], $values);
+				if ($differs && (isset($key[$column]) || array_filter($values, is_numeric(...)) === $values)) {
+					continue 2;
+				}
 			}
+			return true;
 		}
-		return true;
+		return false;
 	}
 
 	private static function fold(mixed $value): string

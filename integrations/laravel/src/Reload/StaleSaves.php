@@ -27,8 +27,11 @@ use WeakMap;
  */
 final class StaleSaves
 {
-	/** The extra asterisks make these patterns our own, so that forget() leaves the application's listeners alone. */
-	private const EVENTS = ['eloquent.retrieved: ***', 'eloquent.created: ***'];
+	/**
+	 * Covers "retrieved" and "created" in one pattern, because Laravel compares each event's name with every pattern.
+	 * The extra asterisks make it our own, so that forget() leaves the application's listeners alone.
+	 */
+	private const EVENTS = 'eloquent.*re*ed: ***';
 
 	/** Enough stack frames to get from a statement to the model that sends it, also through builders of its own. */
 	private const DEPTH = 24;
@@ -51,7 +54,11 @@ final class StaleSaves
 		$this->current = new WeakMap();
 		$this->writes = new OwnWrites();
 		QueryHooks::$active[self::class] = $this->beforeStatement(...);
-		$events?->listen(self::EVENTS, static fn (string $event, array $all) => self::markCurrent($all[0] ?? null));
+		$events?->listen(self::EVENTS, static function (string $event, array $payload): void {
+			if (str_starts_with($event, 'eloquent.retrieved: ') || str_starts_with($event, 'eloquent.created: ')) {
+				self::markCurrent($payload[0] ?? null);
+			}
+		});
 	}
 
 	/** Runs the code of one fenced lock. */
@@ -67,9 +74,7 @@ final class StaleSaves
 			if ($check->locks === []) {
 				self::$active = null;
 				unset(QueryHooks::$active[self::class]);
-				foreach (self::EVENTS as $event) {
-					$check->events?->forget($event);
-				}
+				$check->events?->forget(self::EVENTS);
 			}
 		}
 	}
@@ -96,21 +101,26 @@ final class StaleSaves
 		}
 		$query = null;
 		foreach (debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS, self::DEPTH) as $frame) {
-			$object = $frame['object'] ?? null;
-			$method = $frame['function'];
-			if ($object instanceof Builder && $method === 'update') {
-				$query ??= $object;
-			} elseif ($method === 'fireModelEvent' || $method === 'dispatch') {
-				// The statement is a listener's.
-				break;
-			} elseif ($object instanceof Model && ($method === 'performUpdate' || $method === 'incrementOrDecrement')) {
-				if ($query?->from === $object->getTable()) {
-					$this->check($object, $query, $db, $sql);
-					if ($this->writes->addModel($object)) {
-						return;
+			switch ($frame['function']) {
+				case 'update':
+					$query ??= ($frame['object'] ?? null) instanceof Builder ? $frame['object'] : null;
+					break;
+				case 'fireModelEvent':
+				case 'dispatch':
+					// The statement is a listener's.
+					break 2;
+				case 'performUpdate':
+				case 'incrementOrDecrement':
+					if (($frame['object'] ?? null) instanceof Model) {
+						$model = $frame['object'];
+						break 2;
 					}
-				}
-				break;
+			}
+		}
+		if (isset($model) && $query?->from === $model->getTable()) {
+			$this->check($model, $query, $db, $sql);
+			if ($this->writes->addModel($model)) {
+				return;
 			}
 		}
 		$this->writes->addStatement($sql, $query);

@@ -30,7 +30,10 @@ final class Watcher
 	/** Enough stack frames to get from a connection to a restoration, and usually to its job too. */
 	private const DEPTH = 18;
 
-	private const RESTORING = ['restoreModel', 'restoreCollection', 'getRestoredPropertyValue', '__unserialize'];
+	private const RESTORING = [
+		'restoreModel' => true, 'restoreCollection' => true,
+		'getRestoredPropertyValue' => true, '__unserialize' => true,
+	];
 
 	/**
 	 * After how many uses of a database it checks whether the job is at work by now, which takes the whole stack. The
@@ -156,12 +159,7 @@ final class Watcher
 	/** @param list<string> $methods */
 	private static function isRestoring(array $methods): bool
 	{
-		foreach (self::RESTORING as $method) {
-			if (in_array($method, $methods, true)) {
-				return true;
-			}
-		}
-		return false;
+		return array_intersect_key(self::RESTORING, array_flip($methods)) !== [];
 	}
 
 	private static function isInRecordedOwner(): bool

@@ -4,16 +4,15 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Writes;
 
-use Closure;
 use Illuminate\Database\Connection;
 use PDOException;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Sql\Glance;
 use RedisLock\Pdo\Sql\Statement;
 use RedisLock\Pdo\Sql\StatementKind;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Table\RawConnection;
-use RedisLock\Pdo\Unfenced;
 use RedisLock\Pdo\Writes\Scope;
 use WeakMap;
 use WeakReference;
@@ -55,22 +54,21 @@ final class DefaultFence
 		return $obstacle;
 	}
 
-	/**
-	 * @template T
-	 * @param Closure(): T $send passes the statement to the FencedConnection
-	 * @return T
-	 */
-	public function run(string $sql, Closure $send): mixed
+	/** Call this before each statement. If it returns false, the statement has to be sent without the fence. */
+	public function canFence(string $sql): bool
 	{
+		if ($this->canClaim === true && !Glance::mayChangeSchema($sql)) {
+			return true;
+		}
 		$db = self::$claims === null ? null : $this->db->get();
 		if ($db === null || !self::appliesTo($db)) {
-			return $send();
+			return true;
 		}
 		$statement = Statement::of($sql, $this->raw->pdo());
 		if ($statement->changesSchema() && !$statement->isScript()) {
 			$this->hasSwitchedSchema = true;
 			$this->canClaim = null;
-			return $send();
+			return true;
 		}
 		if ($this->canClaim === null && $this->mayClaim($statement)) {
 			try {
@@ -85,10 +83,10 @@ final class DefaultFence
 			}
 		}
 		if ($this->canClaim !== false) {
-			return $send();
+			return true;
 		}
 		UnfencedWrites::guard($db, $sql);
-		return Unfenced::run($send);
+		return false;
 	}
 
 	/** A schema or a read-only mode may have ended with the transaction. */
@@ -102,8 +100,12 @@ final class DefaultFence
 	private static function appliesTo(Connection $db): bool
 	{
 		$claims = Scope::claimsOn(ConnectionName::of($db));
-		$requested = array_filter($claims, static fn (Claim $one): bool => !isset(self::$claims[$one]));
-		return $claims !== [] && $requested === [];
+		foreach ($claims as $claim) {
+			if (!isset(self::$claims[$claim])) {
+				return false;
+			}
+		}
+		return $claims !== [];
 	}
 
 	/** Our question must not take the snapshot of a transaction whose isolation level is still to be set. */

@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Writes;
 
 use Illuminate\Database\Connection;
 use Illuminate\Database\DatabaseManager;
+use Illuminate\Support\Facades\Config;
 use Illuminate\Support\Facades\DB;
 use InvalidArgumentException;
 use PDO;
@@ -36,7 +37,8 @@ final class TableAccess
 	{
 		$db = DatabaseConnections::open()[$name] ?? null;
 		$isConnected = $db?->getRawPdo() instanceof PDO;
-		$place = serialize([$name, array_filter((array) config("database.connections.$name"), is_scalar(...))]);
+		$settings = Config::getFacadeRoot()->get('database')['connections'][$name] ?? [];
+		$place = serialize([$name, array_filter((array) $settings, is_scalar(...))]);
 		if (isset(self::$found[$place]) && !($isByDefault && $isConnected)) {
 			return;
 		}

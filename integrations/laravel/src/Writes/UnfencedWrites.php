@@ -11,7 +11,6 @@ use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\LostException;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\Sql\StatementKind;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Unfenced;
 use RedisLock\Pdo\Writes\Scope;
@@ -31,9 +30,6 @@ final class UnfencedWrites
 	private const REMEDY = 'Create the fence table there. If it is not the only connection that this code uses, list '
 		. 'them all in redislock.fence_connections, or in fenceWrites() if you call it. If the write needs no '
 		. 'protection, list its table in redislock.unfenced_tables, or wrap it in Unfenced::run().';
-
-	/** Matches all but a plain INSERT, which overwrites nothing, and is how logs are written. */
-	private const OVERWRITES = '/^(?!insert\b)|\b(update|delete|replace(?!\s*\())\b/';
 
 	/** @var list<object> the connections of the running fencedTransaction() calls, which check the token themselves */
 	private static array $checked = [];
@@ -81,7 +77,8 @@ final class UnfencedWrites
 		if (!OtherStatement::mayChangeData($db, $statement)) {
 			return;
 		}
-		$overwrites = $statement->kind === StatementKind::Write && $statement->matches(self::OVERWRITES);
+		// A plain INSERT is how logs are written.
+		$overwrites = $statement->mayOverwrite();
 		$name = ConnectionName::of($db);
 		// A once() of its own on that connection is what our other messages advise.
 		$isInOnce = array_column(array_column(Scope::on($name), 'once'), $name) !== [];

@@ -42,6 +42,9 @@ final class Statement
 	/** @var array<string, array<string, self>> by driver and text */
 	private static array $cache = [];
 
+	/** Only set in the cache, where it spares a look at the session's encoding. */
+	private bool $isAscii = false;
+
 	public readonly StatementKind $kind;
 
 	/** A SELECT that neither changes the session nor asks about the statement before it. */
@@ -118,33 +121,44 @@ final class Statement
 	public static function of(string $sql, PDO $pdo, ?Syntax $syntax = null): self
 	{
 		$driver = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME);
+		$known = $syntax === null ? self::$cache[$driver][$sql] ?? null : null;
+		if ($known !== null && $known->isAscii) {
+			return $known;
+		}
 		if ($driver === 'pgsql' && preg_match('/[\x80-\xff]/', $sql) === 1) {
 			$syntax = Syntax::ofPostgreSql($pdo);
 		}
-		if ($syntax === null && isset(self::$cache[$driver][$sql])) {
-			return self::$cache[$driver][$sql];
-		}
-		if ($syntax !== null || str_contains($sql, '\\')) {
-			return new self($sql, $driver, Syntax::hasEscapes($pdo), $syntax);
-		}
-		$statement = new self($sql, $driver);
-		if (strlen($sql) <= self::CACHED_BYTES) {
-			if (count(self::$cache[$driver] ?? []) >= self::CACHED_TEXTS) {
-				self::$cache[$driver] = [];
-			}
-			self::$cache[$driver][$sql] = $statement;
-		}
-		return $statement;
+		return $syntax !== null || str_contains($sql, '\\')
+			? new self($sql, $driver, Syntax::hasEscapes($pdo), $syntax)
+			: self::cached($sql, $driver);
 	}
 
 	/** For a caller that only watches, and cannot refuse a text. A text that is too large counts as a write. */
 	public static function watched(string $sql, string $driver, bool $hasEscapes): self
 	{
 		try {
-			return new self(SqlText::withoutEscapes($sql, $driver, $hasEscapes)->sql, $driver, hasEscapes: false);
+			return str_contains($sql, '\\')
+				? new self(SqlText::withoutEscapes($sql, $driver, $hasEscapes)->sql, $driver, hasEscapes: false)
+				: self::cached($sql, $driver);
 		} catch (CannotFenceException) {
 			return new self('UPDATE', $driver);
 		}
+	}
+
+	/** For a text that every session reads alike. */
+	private static function cached(string $sql, string $driver): self
+	{
+		if (strlen($sql) > self::CACHED_BYTES) {
+			return new self($sql, $driver);
+		}
+		if (!isset(self::$cache[$driver][$sql])) {
+			if (count(self::$cache[$driver] ?? []) >= self::CACHED_TEXTS) {
+				self::$cache[$driver] = [];
+			}
+			self::$cache[$driver][$sql] = new self($sql, $driver);
+			self::$cache[$driver][$sql]->isAscii = preg_match('/[\x80-\xff]/', $sql) === 0;
+		}
+		return self::$cache[$driver][$sql];
 	}
 
 	/** Returns the same text as a statement whose stored functions may write. */
@@ -209,6 +223,13 @@ final class Statement
 	public function mayWrite(): bool
 	{
 		return $this->kind === StatementKind::Write || $this->kind === StatementKind::Other;
+	}
+
+	/** Whether it is a write other than a plain INSERT. */
+	public function mayOverwrite(): bool
+	{
+		return $this->kind === StatementKind::Write
+			&& $this->matches('/^(?!insert\b)|\b(update|delete|replace(?!\s*\())\b/');
 	}
 
 	/** Whether it may commit an open transaction. */

@@ -158,10 +158,13 @@ final class StoredFunctions
 	/** @return array{list<string>, list<string>} the functions and the views that need a closer look */
 	private function candidates(QueryNames $names): array
 	{
-		return [
-			array_map(strval(...), array_keys(array_diff_key($names->calls, $this->plain))),
-			array_merge(...array_values(array_intersect_key($this->views ?? [], $names->words))),
-		];
+		// Go through the query's words, because a database can have thousands of views.
+		$views = [];
+		foreach (array_intersect_key($names->words, $this->views ?? []) as $word => $_) {
+			array_push($views, ...$this->views[$word] ?? []);
+		}
+		$calls = array_diff_key($names->calls, $this->plain);
+		return [$calls === [] ? [] : array_map(strval(...), array_keys($calls)), $views];
 	}
 
 	public function loadViews(): void

@@ -1,0 +1,46 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Sql;
+
+/**
+ * Answers questions about an SQL text without parsing it, for callers that see every statement. Unlike Statement, it
+ * does not skip literals and comments.
+ *
+ * @internal
+ */
+final class Glance
+{
+	private const SWITCH = '/^\s*+(use\s|(re)?set\s+(session\s+|local\s+)?(search_path|schema)\b'
+		. '|select\s+(pg_catalog\.)?set_config\s*\(\s*\'search_path\')/i';
+
+	/** If this is false, so is Statement::changesSchema(). */
+	public static function mayChangeSchema(string $sql): bool
+	{
+		return preg_match('/(?<![a-z])(use|reset)(?![a-z])|search_path|schema/i', $sql) !== 0;
+	}
+
+	public static function beginsWithSchemaSwitch(string $sql): bool
+	{
+		return preg_match(self::SWITCH, $sql) === 1;
+	}
+
+	public static function beginsWithDelete(string $sql): bool
+	{
+		return strncasecmp(ltrim($sql), 'delete', 6) === 0;
+	}
+
+	/** A query builder's INSERT only counts if it is an upsert. */
+	public static function mayUpdate(string $sql): bool
+	{
+		return stripos($sql, str_starts_with($sql, 'insert ') ? ' update ' : 'update') !== false;
+	}
+
+	/** If PCRE gives up, the answer is yes. */
+	public static function mayAssign(string $sql, string $table, string $column): bool
+	{
+		return preg_match('/(?<!\w)' . preg_quote($table, '/') . '(?!\w)/i', $sql) !== 0
+			&& preg_match('/(?<!\w)' . preg_quote($column, '/') . '["`\]]?\s*+=/i', $sql) !== 0;
+	}
+}
