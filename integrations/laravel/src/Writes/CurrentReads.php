@@ -7,6 +7,7 @@ namespace RedisLock\Laravel\Writes;
 use Closure;
 use PDO;
 use PDOException;
+use RedisLock\Pdo\Sql\LockingRead;
 use RedisLock\Pdo\Sql\Syntax;
 use RedisLock\Pdo\Writes\Scope;
 

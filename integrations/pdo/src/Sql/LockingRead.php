@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Writes;
+namespace RedisLock\Pdo\Sql;
 
 use RedisLock\Pdo\CannotFenceException;
 
