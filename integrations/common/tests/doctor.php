@@ -26,7 +26,7 @@ same('inspect', DoctorInput::command(['inspect', 'doctor']), 'the command for a 
 same(null, DoctorInput::command(['--version']), 'no command');
 foreach (glob(__DIR__ . '/../../../tool/Commands/*.php') as $file) {
 	$name = strtolower(preg_replace('/\B[A-Z]/', '-$0', basename($file, '.php')));
-	if ($name !== 'doctor') {
+	if (!in_array($name, ['doctor', 'command'], true)) {
 		same("$name doctor", $line("$name doctor", [20.0]), "$name, for a lock named doctor");
 	}
 }
