@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Locks;
 
 use RedisLock\Common\Support\Host;
-use RedisLock\Mutex;
+use RedisLock\GuardedMutex;
 
 /**
  * What this process knows of a Key, and what must not be serialized with it: the live lock, and what was asked for.
@@ -26,7 +26,7 @@ final class Holding
 	public ?float $maxWait = null;
 
 	/** The object that holds the lock, or that has tried to: it remembers the tokens that Redis never answered. */
-	public ?Mutex $lock = null;
+	public ?GuardedMutex $lock = null;
 
 	/** Redis has said that somebody took the lock away. */
 	public bool $missing = false;
@@ -65,9 +65,9 @@ final class Holding
 	/**
 	 * Keeps the object that is about to try, so that the next attempt with the same lease is made with it, too.
 	 *
-	 * @param callable(): Mutex $make
+	 * @param callable(): GuardedMutex $make
 	 */
-	public function candidate(float $lease, callable $make): Mutex
+	public function candidate(float $lease, callable $make): GuardedMutex
 	{
 		$lock = $this->lock;
 		$isAlike = $this->lockLease === $lease && $this->lockAutoRelease === $this->autoRelease;
