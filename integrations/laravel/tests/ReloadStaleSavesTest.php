@@ -39,6 +39,8 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 			'quietly' => static fn ($old) => Model::withoutEvents(static fn () => self::add($old)),
 			'in a transaction' => static fn ($old) => DB::transaction(static fn () => self::add($old)),
 			'after a read of its row' => static fn ($old) => [Counter::find(1), self::add($old)],
+			'after a read that names an update' => static fn ($old) =>
+				[DB::select('SELECT id AS updated FROM counters WHERE n = 10'), self::add($old)],
 			'after a query for another row' => static fn ($old) =>
 				[Counter::whereKey(2)->increment('n'), self::add($old)],
 			'after a query for another column' => static fn ($old) => [

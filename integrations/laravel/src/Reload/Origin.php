@@ -10,6 +10,7 @@ use Illuminate\Support\ConfigurationUrlParser;
 use PDO;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\DatabaseConnections;
+use RedisLock\Laravel\Writes\OtherStatement;
 use RedisLock\Pdo\Sql\Glance;
 use WeakMap;
 
@@ -60,8 +61,7 @@ final class Origin
 		$this->isDirect = str_ends_with((string) $db->getName(), '::direct');
 		$this->settings = $this->currentSettings();
 		$this->state = self::stateOf($db);
-		$this->isPrivate = $db->transactionLevel() > 0
-			|| preg_match('/^$|:memory:|mode=memory/', (string) $db->getDatabaseName()) === 1;
+		$this->isPrivate = $db->transactionLevel() > 0 || DatabaseConnections::hasTemporaryName($db);
 	}
 
 	/**
@@ -162,7 +162,7 @@ final class Origin
 	/** Records the current schema before a statement switches it. Only a job that does so pays for this query. */
 	private static function beforeStatement(mixed $sql, mixed $bindings, Connection $db): void
 	{
-		if (!Glance::beginsWithSchemaSwitch((string) $sql)) {
+		if (!Glance::mayChangeSchema((string) $sql) || !OtherStatement::read($db, (string) $sql)->changesSchema()) {
 			return;
 		}
 		foreach (self::$jobs ?? [] as $origins) {

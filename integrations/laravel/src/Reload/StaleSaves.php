@@ -15,6 +15,7 @@ use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\QueryHooks;
 use RedisLock\Laravel\Writes\ConnectionName;
+use RedisLock\Laravel\Writes\OtherStatement;
 use RedisLock\Pdo\Writes\Scope;
 use WeakMap;
 
@@ -123,7 +124,9 @@ final class StaleSaves
 				return;
 			}
 		}
-		$this->writes->addStatement($sql, $query);
+		if ($query !== null || OtherStatement::read($db, $sql)->mayWrite()) {
+			$this->writes->addStatement($sql, $query);
+		}
 	}
 
 	private function check(Model $model, Builder $update, Connection $db, string $sql): void

@@ -10,7 +10,7 @@ use RedisLock\Pdo\Sql\Statement;
 use RedisLock\Pdo\Sql\Syntax;
 
 /**
- * Judges a statement on a connection that the running fence or once() does not cover.
+ * Judges a statement that we only watch, such as one on a connection that the running fence or once() does not cover.
  *
  * @internal
  */

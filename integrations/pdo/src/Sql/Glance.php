@@ -12,18 +12,10 @@ namespace RedisLock\Pdo\Sql;
  */
 final class Glance
 {
-	private const SWITCH = '/^\s*+(use\s|(re)?set\s+(session\s+|local\s+)?(search_path|schema)\b'
-		. '|select\s+(pg_catalog\.)?set_config\s*\(\s*\'search_path\')/i';
-
 	/** If this is false, so is Statement::changesSchema(). */
 	public static function mayChangeSchema(string $sql): bool
 	{
 		return preg_match('/(?<![a-z])(use|reset)(?![a-z])|search_path|schema/i', $sql) !== 0;
-	}
-
-	public static function beginsWithSchemaSwitch(string $sql): bool
-	{
-		return preg_match(self::SWITCH, $sql) === 1;
 	}
 
 	public static function beginsWithDelete(string $sql): bool

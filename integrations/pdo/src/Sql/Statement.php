@@ -262,6 +262,12 @@ final class Statement
 		return preg_match('/^(set|do)\b|\binto\b/', (string) array_key_first($this->parts)) === 0;
 	}
 
+	/** On MySQL: whether it has a locking clause. */
+	public function locksRows(): bool
+	{
+		return $this->matches('/\b(for\s+(update|share)|lock\s+in\s+share\s+mode)\b/');
+	}
+
 	public function hasReturning(): bool
 	{
 		return $this->matches('/\breturning\b/');

@@ -7,6 +7,7 @@ namespace RedisLock\Pdo\Writes;
 use RedisLock\Pdo\Dialect\Catalogue;
 use RedisLock\Pdo\Sql\CallEffect;
 use RedisLock\Pdo\Sql\QueryNames;
+use RedisLock\Pdo\Sql\StoredCode;
 use RedisLock\Pdo\Table\RawConnection;
 
 /**
@@ -16,23 +17,6 @@ use RedisLock\Pdo\Table\RawConnection;
  */
 final class StoredFunctions
 {
-	/** It must stand on one line, because a comment can end with "for". */
-	private const NOT_LOCKING_CLAUSE = '(?<![\w$@.\x80-\xff])for +(no +key +)?update\b(*SKIP)(*FAIL)';
-
-	private const HINDERS_CHECK_ON_POSTGRESQL = '/search_path|\bset\s+schema\b|\btransaction[\s_]+read[\s_]+only\b/i';
-
-	/**
-	 * These are searched in a function's comments and literals too. A literal may be run, and MySQL shows the code
-	 * without the escapes of its literals. Only RETURNING tells PL/pgSQL's cursor FOR UPDATE from a locking clause.
-	 */
-	private const WRITES = [
-		'mysql' => '/' . self::NOT_LOCKING_CLAUSE
-			. '|(?<![a-z_])((insert|replace)(?!\s*\()|update|delete|call|outfile|dumpfile|set\s+statement)\b/i',
-		'pgsql' => '/' . self::NOT_LOCKING_CLAUSE
-			. '|\b(insert|update|delete|merge|truncate|copy|execute|call|notify|create|alter|drop|refresh|grant|revoke'
-			. '|reassign|returning|comment\s+on|security\s+label|import\s+foreign)\b/i',
-	];
-
 	/** Another session can create a view, or a function with the name of a built-in one. */
 	private const SECONDS_TO_KEEP = 60;
 
@@ -132,9 +116,8 @@ final class StoredFunctions
 				$hasHiddenView = $hasHiddenView || ($isView && $code === '');
 				$names = QueryNames::inCode($code, $this->raw->driver);
 				$writes = $writes || $names->hasEscapedName
-					|| ($mayWrite && ($code === '' || preg_match(self::WRITES[$this->raw->driver], $code) !== 0));
-				$needsCheckFirst = $needsCheckFirst
-					|| ($this->raw->driver === 'pgsql' && preg_match(self::HINDERS_CHECK_ON_POSTGRESQL, $code) === 1);
+					|| ($mayWrite && StoredCode::mayWrite($code, $this->raw->driver));
+				$needsCheckFirst = $needsCheckFirst || StoredCode::hindersCheck($code, $this->raw->driver);
 				[$called, $read] = $this->candidates($names);
 				$functions = [...$functions, ...$called];
 				$views = [...$views, ...$read];
