@@ -82,6 +82,15 @@ final class DefaultFenceTest extends RunTestCase
 		$this->assertSame(0, $this->runSynchronously(self::read(...), [(new Fenced('a'))->fenceWrites(false)]));
 	}
 
+	public function testTheCheckLeavesNoTransactionOpenWithoutAutocommit(): void
+	{
+		$this->prepare('mysql');
+		DB::unprepared('SET autocommit = 0');
+		$this->job(static fn () => DB::transaction(static fn () => self::add()));
+		$this->assertFalse(DB::getPdo()->inTransaction());
+		$this->assertCounters(1, 0);
+	}
+
 	public function testAReadOnlyTransaction(): void
 	{
 		$this->prepare('pgsql');

@@ -35,7 +35,7 @@ final class TableProbe
 			if ($isAbortable) {
 				$raw->pdo()->exec(self::SAVEPOINT);
 			}
-			$raw->pdo()->exec("UPDATE $quoted SET fence = fence WHERE 1 = 0");
+			$raw->probe("UPDATE $quoted SET fence = fence WHERE 1 = 0");
 			return null;
 		} catch (PDOException $problem) {
 			return self::explain($problem, $raw, $table);

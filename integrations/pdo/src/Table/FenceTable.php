@@ -233,7 +233,7 @@ final class FenceTable
 		$pdo = $this->raw->pdo();
 		try {
 			if ($this->raw->driver === 'mysql' || !$this->raw->inTransaction()) {
-				Sql::rows($pdo, $this->dialect->selectNothing());
+				$this->raw->probe($this->dialect->selectNothing());
 			} elseif ($this->raw->driver === 'pgsql') {
 				Sql::run($pdo, "LOCK TABLE $this->name IN ACCESS SHARE MODE");
 			} else {

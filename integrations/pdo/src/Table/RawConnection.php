@@ -121,6 +121,23 @@ final class RawConnection
 		return array_map($this->run(...), $statements)[0] ?? 0;
 	}
 
+	/**
+	 * Sends a statement that only tests the table. Without autocommit, MySQL begins a transaction for it, which would
+	 * keep the application from beginning its own.
+	 */
+	public function probe(string $sql): void
+	{
+		// Ask PDO, because inTransaction() counts a session without autocommit as open before its first statement.
+		$mayBegin = $this->driver === 'mysql' && !$this->pdo()->inTransaction();
+		try {
+			Sql::rows($this->pdo(), $sql);
+		} finally {
+			if ($mayBegin && $this->pdo()->inTransaction()) {
+				$this->sendIfPossible([$this->dialect::ROLLBACK]);
+			}
+		}
+	}
+
 	/** @param list<string> $statements */
 	public function sendIfPossible(array $statements): void
 	{
