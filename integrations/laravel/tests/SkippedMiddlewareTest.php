@@ -57,6 +57,13 @@ final class SkippedMiddlewareTest extends RunTestCase
 		$this->assertThrows(static fn () => Bus::dispatch($invalid), InvalidArgumentException::class);
 	}
 
+	public function testItsMiddlewareMethodMayDispatchAnotherJob(): void
+	{
+		$other = self::plainJob(static fn () => 'other', static fn () => []);
+		$job = self::plainJob(static fn () => 'ran', static fn () => [Bus::dispatch($other)]);
+		$this->assertSame('ran', Bus::dispatch($job));
+	}
+
 	public function testTheLockSurroundsTheOtherPipesOfTheBus(): void
 	{
 		$this->useDatabase('sqlite');

@@ -55,7 +55,10 @@ final class BusPipeline extends Pipeline
 			// The bus gives an empty SyncJob to a job that has not come from a queue.
 			$queued = $job->job ?? null;
 			if ($queued === null || ($queued instanceof SyncJob && $queued->getRawBody() === '[]')) {
-				$this->pipes = [...($this->locksOf)($job), ...$this->pipes];
+				$pipes = $this->pipes;
+				$this->pipes = [...($this->locksOf)($job), ...$pipes];
+				// Its middleware() may have sent another job through this object.
+				$this->passable = $job;
 			}
 		}
 		return $this;
