@@ -1,38 +1,62 @@
 <?php
 declare(strict_types=1);
 
-// For bench/fenced_job. Without arguments it runs itself under callgrind, once for each middleware, and compares.
+// For bench/fenced_job. Without arguments it runs itself under callgrind, once for each column, and compares.
 
 namespace RedisLock\Bench;
 
+use Closure;
+use Illuminate\Contracts\Bus\Dispatcher;
 use Illuminate\Contracts\Console\Kernel;
+use Illuminate\Contracts\Http\Kernel as HttpKernel;
 use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Database\Eloquent\Model;
 use Illuminate\Foundation\Application;
 use Illuminate\Foundation\Queue\Queueable;
+use Illuminate\Http\Request;
+use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Queue\Middleware\WithoutOverlapping;
+use Illuminate\Queue\WorkerOptions;
 use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Queue;
+use Illuminate\Support\Facades\Route;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\RedisLockServiceProvider;
 use RedisLock\Pdo\Schema;
+use ReflectionMethod;
 use RuntimeException;
 
-require getenv('BENCH_VENDOR') . '/autoload.php';
+$loader = require getenv('BENCH_VENDOR') . '/autoload.php';
 
-const ROUNDS = 100;
-const BARS = ['a job with one read and one write' => 1.85, 'a further read' => 1.25, 'a further write' => 1.4];
+const ROUNDS = 50;
+const MODELS = 20_000;
+const LOCKED = [
+	'a job with one read and one write' => 2.05,
+	'a further read' => 1.5,
+	'a further write' => 1.65,
+	'a job with 20,000 models' => 2.5,
+	'its memory, in bytes' => 2.0,
+];
+const UNLOCKED = [
+	'a request' => 1.02,
+	'a query' => 1.02,
+	"a worker's job with a model, a read and a write" => 1.02,
+	'the same job on the sync queue' => 1.02,
+	'an empty job on the sync queue' => 1.02,
+	'an empty dispatchNow()' => 1.02,
+	'the same with middleware()' => 1.08,
+];
 
-final class Job implements ShouldQueue
+final class Line extends Model
+{
+}
+
+class Job implements ShouldQueue
 {
 	use Queueable;
 
-	public function __construct(public bool $isFenced, public int $reads, public int $writes)
+	public function __construct(public int $reads = 0, public int $writes = 0, public mixed $models = null)
 	{
-	}
-
-	/** @return list<object> */
-	public function middleware(): array
-	{
-		return [($this->isFenced ? (new Fenced('a'))->fenceWrites() : new WithoutOverlapping('a'))->expireAfter(300)];
 	}
 
 	public function handle(): void
@@ -46,16 +70,28 @@ final class Job implements ShouldQueue
 	}
 }
 
-function work(bool $isFenced): void
+final class JobWithMiddleware extends Job
+{
+	/** @var class-string<Fenced|WithoutOverlapping>|null */
+	public static ?string $lock = null;
+
+	/** @return list<object> */
+	public function middleware(): array
+	{
+		return self::$lock === null ? [] : [(new self::$lock('a'))->expireAfter(300)];
+	}
+}
+
+function boot(bool $hasPackage): void
 {
 	mkdir(($base = getenv('BENCH_FOLDER') . '/' . getmypid()) . '/bootstrap/cache', recursive: true);
-	$providers = $isFenced ? [RedisLockServiceProvider::class] : [];
+	$providers = $hasPackage ? [RedisLockServiceProvider::class] : [];
 	$app = Application::configure($base)->withProviders($providers, false)->withExceptions()->create();
 	$app->make(Kernel::class)->bootstrap();
 	parse_str(strtr(substr((string) getenv('REDISLOCK_PGSQL_DSN'), strlen('pgsql:')), ';', '&'), $dsn);
 	config([
 		'cache.default' => 'redis',
-		'cache.stores.redis.driver' => $isFenced ? 'redislock' : 'redis',
+		'cache.stores.redis.driver' => $hasPackage ? 'redislock' : 'redis',
 		'database.redis.default.port' => getenv('TEST_REDIS_PORT'),
 		'database.redis.cache.port' => getenv('TEST_REDIS_PORT'),
 		'database.default' => 'main',
@@ -63,51 +99,119 @@ function work(bool $isFenced): void
 			['driver' => 'pgsql', 'host' => $dsn['host'], 'username' => $dsn['user'], 'database' => $dsn['dbname']],
 		'queue.default' => 'sync',
 	]);
-	DB::unprepared('DROP TABLE IF EXISTS counters; CREATE TABLE counters AS SELECT 1 AS id, 0 AS n');
+	DB::unprepared('DROP TABLE IF EXISTS counters, lines; CREATE TABLE counters AS SELECT 1 AS id, 0 AS n; '
+		. 'CREATE TABLE lines AS SELECT id, id AS cents, md5(id::text) AS name, now() AS created_at, '
+		. 'now() AS updated_at FROM generate_series(1, ' . MODELS . ') AS id');
 	Schema::create(DB::getPdo());
-	// Callgrind writes a count at each getppid(). The first phase warms up, and the second is the job alone.
-	foreach ([[3, 1, 1], [ROUNDS, 1, 1], [1, 1 + ROUNDS, 1], [1, 1, 1 + ROUNDS]] as [$jobs, $reads, $writes]) {
-		for ($done = 0; $done < $jobs; $done++) {
-			dispatch(new Job($isFenced, $reads, $writes));
+}
+
+/** Returns the instructions of one call. Callgrind writes its count to a new file at each getppid(). */
+function instructions(Closure $work, int $rounds = ROUNDS, int $warmUps = 3): float
+{
+	static $files = 0;
+	foreach ([$warmUps, $rounds] as $calls) {
+		for ($done = 0; $done < $calls; $done++) {
+			$work();
 		}
 		// @phpstan-ignore function.resultUnused
 		posix_getppid();
+		$files++;
 	}
+	$profile = (string) file_get_contents(getenv('BENCH_FOLDER') . '/callgrind.' . getmypid() . ".$files");
+	return preg_match('/^totals: (\d+)/m', $profile, $match) === 1
+		? (int) $match[1] / $rounds
+		: throw new RuntimeException('callgrind has not counted');
 }
 
-/** @return list<float> instructions, in the order of BARS */
-function measure(string $middleware): array
+/** @return list<float> in the order of LOCKED */
+function locked(): array
 {
-	$file = getenv('BENCH_FOLDER') . "/$middleware";
+	$run = static fn (int $reads, int $writes) => static function () use ($reads, $writes): void {
+		dispatch(new JobWithMiddleware($reads, $writes));
+	};
+	$job = instructions($run(1, 1));
+	$read = (instructions($run(1 + 2 * ROUNDS, 1), 1, 1) - $job) / (2 * ROUNDS);
+	$write = (instructions($run(1, 1 + 2 * ROUNDS), 1, 1) - $job) / (2 * ROUNDS);
+	// Only count the job, which Laravel restores and Fenced reloads, and not its dispatch.
+	dispatch(new JobWithMiddleware(models: Line::query()->limit(2)->get()));
+	$queue = Queue::connection();
+	$create = new ReflectionMethod($queue, 'createPayload');
+	$payload = $create->invoke($queue, new JobWithMiddleware(models: Line::all()), '');
+	gc_collect_cycles();
+	$memory = 0;
+	$reload = instructions(static function () use ($payload, &$memory): void {
+		memory_reset_peak_usage();
+		$before = memory_get_usage();
+		(new SyncJob(app(), $payload, 'sync', 'sync'))->fire();
+		$memory = memory_get_peak_usage() - $before;
+	}, 1, 0);
+	return [$job, $read, $write, $reload, $memory];
+}
+
+/** @return list<float> in the order of UNLOCKED */
+function unlocked(): array
+{
+	Route::get('/', static fn (): string => 'ok');
+	$line = Line::query()->firstOrFail();
+	$kernel = app(HttpKernel::class);
+	$bus = app(Dispatcher::class);
+	Queue::connection('redis')->bulk(array_fill(0, ROUNDS + 3, new Job(1, 1, $line)));
+	return [
+		instructions(static fn () => $kernel->handle(Request::create('/'))->isOk() ?: throw new RuntimeException()),
+		instructions(static fn () => DB::table('counters')->where('id', 1)->first()),
+		instructions(static fn () => app('queue.worker')->runNextJob('redis', 'default', new WorkerOptions(sleep: 0))),
+		instructions(static fn () => $bus->dispatch(new Job(1, 1, $line))),
+		instructions(static fn () => $bus->dispatch(new Job())),
+		instructions(static fn () => $bus->dispatchNow(new Job())),
+		instructions(static fn () => $bus->dispatchNow(new JobWithMiddleware())),
+	];
+}
+
+/** @return list<float> */
+function measure(string $column): array
+{
 	$command = [
 		'valgrind', '-q', '--tool=callgrind', '--smc-check=all-non-file', '--dump-before=getppid',
-		"--callgrind-out-file=$file", ...explode("\n", trim((string) getenv('BENCH_PHP'))),
-		'-d', 'redislock.timeout=30', __FILE__, $middleware,
+		'--callgrind-out-file=' . getenv('BENCH_FOLDER') . '/callgrind.%p',
+		...explode("\n", trim((string) getenv('BENCH_PHP'))),
+		// Code from the file cache runs at another speed than code that has just been compiled.
+		'-d', 'opcache.file_cache=', '-d', 'opcache.file_cache_only=0', '-d', 'opcache.file_update_protection=0',
+		'-d', 'redislock.timeout=30', __FILE__, $column,
 	];
-	passthru(implode(' ', array_map(escapeshellarg(...), $command)), $status);
-	$counts = [];
-	foreach ([2, 3, 4] as $phase) {
-		$profile = $status === 0 ? (string) file_get_contents("$file.$phase") : '';
-		if (preg_match('/^totals: (\d+)/m', $profile, $match) !== 1) {
-			throw new RuntimeException("$middleware was not measured");
-		}
-		$counts[] = (float) $match[1];
-	}
-	$job = $counts[0] / ROUNDS;
-	return [$job, ($counts[1] - $job) / ROUNDS, ($counts[2] - $job) / ROUNDS];
+	$output = exec(implode(' ', array_map(escapeshellarg(...), $command)), result_code: $status);
+	return ($status === 0 ? json_decode((string) $output) : null) ?? throw new RuntimeException("$column: $output");
 }
 
-if (isset($_SERVER['argv'][1])) {
-	work($_SERVER['argv'][1] === 'fenceWrites');
-	exit(0);
+/**
+ * @param array<string, float> $bars
+ * @return bool whether all ratios are within their bars
+ */
+function compare(string $title, array $bars, string $controlName, string $ourName): bool
+{
+	$control = measure($controlName);
+	$ours = measure($ourName);
+	$isWithin = true;
+	echo "\n| $title | $controlName | $ourName | ratio | at most |\n|---|---|---|---|---|\n";
+	foreach (array_keys($bars) as $row => $what) {
+		$ratio = $ours[$row] / $control[$row];
+		$isWithin = $isWithin && $ratio <= $bars[$what];
+		printf("| %s | %d | %d | %.3f | %s |\n", $what, $control[$row], $ours[$row], $ratio, $bars[$what]);
+	}
+	return $isWithin;
 }
-$control = measure('WithoutOverlapping');
-$fenced = measure('fenceWrites');
-$isOver = false;
-echo "| instructions | WithoutOverlapping | fenceWrites | ratio | at most |\n|---|---|---|---|---|\n";
-foreach (array_keys(BARS) as $row => $what) {
-	$ratio = $fenced[$row] / $control[$row];
-	$isOver = $isOver || $ratio > BARS[$what];
-	printf("| %s | %d | %d | %.2f | %s |\n", $what, $control[$row], $fenced[$row], $ratio, BARS[$what]);
+
+$column = $_SERVER['argv'][1] ?? null;
+if ($column === null) {
+	$isCheap = compare('instructions with a lock', LOCKED, 'WithoutOverlapping', 'Fenced');
+	$isUnnoticed = compare('instructions without a lock', UNLOCKED, 'last release', 'this tree');
+	exit($isCheap && $isUnnoticed ? 0 : 1);
 }
-exit((int) $isOver);
+if ($column === 'last release') {
+	foreach (glob(getenv('BENCH_FOLDER') . '/release/integrations/*/src') ?: [] as $folder) {
+		$loader->setPsr4('RedisLock\\' . ucfirst(basename(dirname($folder))) . '\\', $folder);
+	}
+}
+$locks = ['WithoutOverlapping' => WithoutOverlapping::class, 'Fenced' => Fenced::class];
+JobWithMiddleware::$lock = $locks[$column] ?? null;
+boot(hasPackage: $column !== 'WithoutOverlapping');
+echo json_encode(JobWithMiddleware::$lock === null ? unlocked() : locked());
