@@ -60,7 +60,17 @@ final class HiddenWriteTest extends TestCase
 		$this->assertSame(0, self::committed($server));
 	}
 
-	public function testOnMySqlAnErrorAmongUnbufferedRowsHasEndedTheTransaction(): void
+	public function testOnMySqlAReadOnlyTransactionCommitsItsTemporaryRows(): void
+	{
+		$job = new Job($pdo = Server::fresh('mysql')->connect(), 5);
+		$job->run('CREATE TEMPORARY TABLE report (line INT)', 'SELECT * FROM writes', 'SET TRANSACTION READ ONLY');
+		$job->underFence(static fn () => $job->fenced->begin($pdo->beginTransaction(...)));
+		$job->run('INSERT INTO report VALUES (1)');
+		$this->assertTrue($job->underFence(static fn () => $job->fenced->commit($pdo->commit(...))));
+		$this->assertFalse($pdo->inTransaction());
+	}
+
+	public function testOnMariaDbAnErrorAmongUnbufferedRowsHasEndedTheTransaction(): void
 	{
 		$server = Server::fresh('mysql');
 		$pdo = $server->connect();

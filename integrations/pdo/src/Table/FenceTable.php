@@ -8,6 +8,7 @@ use PDO;
 use PDOException;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Dialect\MySql;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\Sql\Statement;
@@ -283,7 +284,7 @@ final class FenceTable
 	 */
 	public function checkBeforeCommit(array $claims, bool $isLast = true): void
 	{
-		$this->raw->send([...($isLast ? $this->counts($claims) : []), ...$this->checksWithRights($claims)]);
+		$this->sendCounted($isLast ? $claims : [], $this->checksWithRights($claims));
 	}
 
 	/**
@@ -406,15 +407,14 @@ final class FenceTable
 	{
 		try {
 			$checks = $mayHaveOtherRole ? $this->checksWithRights($claims) : $this->checks($claims);
-			$checks = [...$this->counts($claims), ...$checks];
 			if ($this->raw->endsThroughPdo($isOurs)) {
-				$this->raw->send($checks);
+				$this->sendCounted($claims, $checks);
 				if (!$this->raw->pdo()->commit()) {
 					throw new PDOException((string) $this->raw->pdo()->errorInfo()[2]);
 				}
 			} else {
 				// A bare COMMIT keeps the meaning that the application's settings give it.
-				$this->raw->send([...$checks, $isOurs ? $this->dialect::COMMIT : 'COMMIT', ...$then]);
+				$this->sendCounted($claims, [...$checks, $isOurs ? $this->dialect::COMMIT : 'COMMIT', ...$then]);
 			}
 		} catch (Throwable $problem) {
 			$this->raw->rollBack($then, $isOurs);
@@ -479,6 +479,25 @@ final class FenceTable
 		return $this->raw->session()->isCluster
 			? array_map(fn (Claim $claim): string => $this->dialect->touch($claim->resource), Claim::sorted($claims))
 			: [];
+	}
+
+	/**
+	 * Sends the statements after the count of a commit. A read-only transaction refuses that count, and needs none.
+	 *
+	 * @param array<Claim> $claims
+	 * @param list<string> $statements
+	 */
+	private function sendCounted(array $claims, array $statements): void
+	{
+		$counts = $this->counts($claims);
+		try {
+			$this->raw->send([...$counts, ...$statements]);
+		} catch (PDOException $problem) {
+			if ($counts === [] || ($problem->errorInfo[1] ?? null) !== MySql::READ_ONLY_TRANSACTION) {
+				throw $problem;
+			}
+			$this->raw->send($statements);
+		}
 	}
 
 	/**
