@@ -37,7 +37,8 @@ final class OnceOnGaleraTest extends DatabaseTestCase
 		$this->open($isPlain);
 		$work = fn () => [$this->write(), $this->commitThere('id')];
 		$this->assertError('1213', fn () => $this->runOnce('id', $work));
-		$this->assertSame([null, 0], [$this->runOnce('id', $this->write(...)), $this->database->committed()]);
+		$skipped = $isPlain ? false : null;
+		$this->assertSame([$skipped, 0], [$this->runOnce('id', $this->write(...)), $this->database->committed()]);
 		$this->assertSame([true, 1], [$this->runOnce('next', $this->write(...)), $this->database->committed()]);
 	}
 

@@ -64,7 +64,7 @@ final class Withdraw implements ShouldQueue
 	{
 		Teller::reach('locked', $this->number);
 		$hasRun = match ($this->form) {
-			'once', 'limited' => Fenced::once($this->id, $this->withdraw(...)),
+			'once', 'limited' => Fenced::once($this->id, $this->withdraw(...)) ?? false,
 			'transaction' => DB::transaction($this->withdraw(...)),
 			'stock' => $this->withdraw(),
 			'byHand' => $this->withdrawUnlessDone(fn () => $this->account->refresh()),
