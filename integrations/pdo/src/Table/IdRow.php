@@ -62,15 +62,12 @@ final class IdRow
 	/**
 	 * Records the ID in the open transaction. Returns false if it was already recorded.
 	 *
-	 * @throws ValueError if the ID is only a word and a colon. Such a row of version 1 can still be read and deleted
+	 * @throws IncompleteIdError if the ID is only a word and a colon. A stored one can still be read and deleted
 	 */
 	public function insert(RawConnection $raw): bool
 	{
 		if (preg_match(self::WITHOUT_VALUE, $this->id) === 1) {
-			throw new ValueError('The once() ID ' . IdText::quoted($this->id) . ' has nothing after its colon, so all '
-				. 'work whose value is missing would share it, and be skipped. Check the value from which you build '
-				. 'the ID. If an earlier version has recorded this ID, as the command redislock:once shows, the work '
-				. 'of that call is done, and would run again under a new ID');
+			throw new IncompleteIdError($this->id);
 		}
 		try {
 			return $raw->withRights(
