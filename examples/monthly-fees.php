@@ -2,14 +2,19 @@
 
 /*
  * Charges each wallet once for a month, even if the command is killed and run again.
+ * All other code that changes a wallet must use the same lock name and FenceGuard.
  *
- * It requires redislock/pdo. All other code that changes a wallet must use the same lock name and FenceGuard.
+ * Run it in the folder of an application that has installed redislock/pdo.
  */
 
 declare(strict_types=1);
 
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Schema;
+
+if (!class_exists(FenceGuard::class)) {
+	require getcwd() . '/vendor/autoload.php';
+}
 
 $db = new PDO('sqlite::memory:'); // use your database here, and create the tables in a migration
 $db->exec('CREATE TABLE wallet (id INT PRIMARY KEY, cents INT NOT NULL)');

@@ -23,6 +23,7 @@ final class Example
 	 * @param ?string $needsRowIn with this table empty, the example must throw
 	 * @param bool $isFenced false: it promises nothing once its lease has ended
 	 * @param string $blockWith on a page with several examples, skips the blocks that lack this text
+	 * @param ?string $rival other code that changes the same data. The first worker runs it instead of the example
 	 */
 	public function __construct(
 		public readonly string $file,
@@ -35,6 +36,7 @@ final class Example
 		public readonly ?string $needsRowIn = null,
 		public readonly bool $isFenced = true,
 		string $blockWith = '',
+		public readonly ?string $rival = null,
 	) {
 		$code = self::read(dirname(__DIR__, 4) . "/$file", $blockWith) . $append;
 		foreach ($edits as $text => $replacement) {

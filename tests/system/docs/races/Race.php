@@ -68,7 +68,8 @@ final class Race
 	private function beginAndStopAt(int $stop): ?Worker
 	{
 		$this->reset();
-		return $this->move($first = $this->worker(), 'the first', stops: $stop) ? $first : null;
+		$first = $this->worker($this->example->rival);
+		return $this->move($first, 'the first', stops: $stop) ? $first : null;
 	}
 
 	private function move(Worker $worker, string $name, ?Worker $rival = null, int $stops = PHP_INT_MAX): bool
@@ -90,6 +91,10 @@ final class Race
 	private function retryAndCheck(Worker ...$workers): void
 	{
 		$this->endLeases();
+		if ($this->example->rival !== null) {
+			$this->move($rival = $this->worker($this->example->rival, waitsForRows: true), "the rival's retry");
+			$this->expect($rival->outcome === 'done', "the rival's retry fails");
+		}
 		$this->move($retry = $this->worker(waitsForRows: true), 'a retry');
 		$this->expect($retry->outcome === 'done', 'the retry fails');
 
@@ -103,9 +108,9 @@ final class Race
 	}
 
 	/** @param bool $waitsForRows a server rolls back a killed worker's transaction only a moment later */
-	private function worker(bool $waitsForRows = false): Worker
+	private function worker(?string $code = null, bool $waitsForRows = false): Worker
 	{
-		$code = $this->example->code;
+		$code ??= $this->example->code;
 		if ($this->driver === 'mysql') {
 			// As the comments of the examples say.
 			$code = preg_replace('/ON CONFLICT \((\w+)\) DO NOTHING/', 'ON DUPLICATE KEY UPDATE $1 = $1', $code);
