@@ -38,6 +38,17 @@ final class Keys
 			: null;
 	}
 
+	/**
+	 * The name under which a search lists this key, or null. Symfony's flag for parked messages is stored as a lock, but
+	 * blocks nothing, so only a pattern that spells out a part of its name finds it.
+	 */
+	public function listedName(string $key, string $pattern): ?string
+	{
+		$name = $this->name($key);
+		$isFlag = preg_match('/^redislock:parked:[0-9a-f]{32}$/D', $name ?? '') === 1;
+		return $isFlag && preg_match('/redislock|parked/', $pattern) !== 1 ? null : $name;
+	}
+
 	/** A pattern of SCAN for lock keys. @param string $pattern as SCAN has it, for the name */
 	public function match(string $pattern): string
 	{

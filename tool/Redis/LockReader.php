@@ -41,7 +41,7 @@ final class LockReader
 				do {
 					[$cursor, $keys] = $node->scan($cursor, $match);
 					foreach ($keys as $key) {
-						$name = $this->keys->name($key);
+						$name = $this->keys->listedName($key, $pattern);
 						// A number as a key of an array would not stay a string.
 						if ($name !== null && !isset($seen["n$name"])) {
 							$seen["n$name"] = true;
