@@ -290,7 +290,9 @@ final class Locker
 		$this->releaser->retryFailedRelease($required->name);
 		$name = LockName::fit($required->name);
 		$renewFor = Capabilities::renews() ? $required->renewFor : 0.0;
-		$mutex = $client->lock($name, $required->ttl, renewFor: $renewFor, label: MessageLabel::of($envelope));
+		$message = $envelope->getMessage();
+		$label = $message instanceof Callback ? $message->label : MessageLabel::of($envelope);
+		$mutex = $client->lock($name, $required->ttl, renewFor: $renewFor, label: $label);
 		$token = $previous?->mutex->detach() ?? self::keptToken($client, $required, $envelope);
 		$fence = ($token === null ? null : self::takeOver($client, $mutex, $token))
 			?? Timeouts::retry($client)->acquire(static fn (float $rest) => $mutex->acquire($rest), $wait);
