@@ -111,6 +111,27 @@ final class HandlerArgumentsTest extends TestCase
 		}
 	}
 
+	public function testAHandlerThatNeedsTheLockOfAMessageWithoutOne(): void
+	{
+		ListedHandlers::$handlers = [
+			fn ($message, MessageLock $lock) => 'needs it',
+			fn ($message, ?MessageLock $lock = null) => 'can do without',
+			fn ($message, ?MessageLock $lock = null) => throw new \TypeError('its own mistake'),
+			fn ($message, Closure $other) => 'needs something else',
+		];
+		try {
+			self::$kernel->getContainer()->get('bus')->dispatch(new stdClass());
+			$this->fail('it has not failed');
+		} catch (HandlerFailedException $failure) {
+			$messages = array_map(fn ($problem) => $problem->getMessage(), $failure->getWrappedExceptions());
+			$this->assertSame(['Closure@0', 'Closure@2', 'Closure@3'], array_keys($messages));
+			$this->assertStringMatchesFormat('%sstdClass has no lock. Add #[Locked]%s', $messages['Closure@0']);
+			$this->assertSame('its own mistake', $messages['Closure@2']);
+			$this->assertStringStartsWith('Too few arguments', $messages['Closure@3']);
+			$this->assertCount(1, $failure->getEnvelope()->all(HandledStamp::class));
+		}
+	}
+
 	public function testBatchHandlers(): void
 	{
 		$batch = new class () implements BatchHandlerInterface {

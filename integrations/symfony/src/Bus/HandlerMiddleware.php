@@ -4,12 +4,15 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Bus;
 
+use ArgumentCountError;
 use Closure;
+use LogicException;
 use Psr\Log\LoggerInterface;
 use Psr\Log\NullLogger;
 use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\MessageLock;
 use ReflectionFunction;
+use ReflectionParameter;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Handler\HandlerDescriptor;
@@ -48,7 +51,11 @@ final class HandlerMiddleware implements MiddlewareInterface
 		$this->locks->beforeHandler();
 		$arguments = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
 		if (!($arguments[0] ?? null) instanceof MessageLock) {
-			return $stack->next()->handle($envelope, $stack);
+			try {
+				return $stack->next()->handle($envelope, $stack);
+			} catch (HandlerFailedException $failure) {
+				throw $this->explainMissingLock($envelope, $failure);
+			}
 		}
 		$handlers = [...$this->handlers->getHandlers($envelope)];
 		$takers = array_filter($handlers, self::takesLock(...));
@@ -65,10 +72,37 @@ final class HandlerMiddleware implements MiddlewareInterface
 		return $envelope->last(AckStamp::class) === null ? self::handleAtOnce($envelope, $next) : $next($envelope);
 	}
 
-	private static function takesLock(HandlerDescriptor $handler): bool
+	/** The container cannot refuse such a handler, because any sender may still add a LockStamp. */
+	private function explainMissingLock(Envelope $envelope, HandlerFailedException $failure): HandlerFailedException
+	{
+		$problems = $failure->getWrappedExceptions();
+		$suspects = array_filter($problems, static fn (Throwable $one): bool => $one instanceof ArgumentCountError);
+		$explained = [];
+		foreach ($suspects === [] ? [] : $this->handlers->getHandlers($envelope) as $handler) {
+			$name = $handler->getName();
+			$cause = $suspects[$name] ?? null;
+			$parameter = $cause === null ? null : self::lockParameter($handler);
+			if ($parameter?->isOptional() === false && ltrim("{$parameter->getType()}", '?') === MessageLock::class) {
+				$explained[$name] = new LogicException("The handler $name takes a MessageLock, but "
+					. get_debug_type($envelope->getMessage()) . ' has no lock. Add #[Locked] to the class of the '
+					. 'message, or dispatch it with a LockStamp. If the lock is optional, give the parameter the '
+					. 'default null. For once() without a lock, inject RedisLock\Symfony\Once.', 0, $cause);
+			}
+		}
+		return $explained === []
+			? $failure
+			: new HandlerFailedException($failure->getEnvelope(), array_replace($problems, $explained));
+	}
+
+	private static function lockParameter(HandlerDescriptor $handler): ?ReflectionParameter
 	{
 		$parameters = (new ReflectionFunction($handler->getHandler()))->getParameters();
-		$type = ($parameters[$handler->getBatchHandler() === null ? 1 : 2] ?? null)?->getType();
+		return $parameters[$handler->getBatchHandler() === null ? 1 : 2] ?? null;
+	}
+
+	private static function takesLock(HandlerDescriptor $handler): bool
+	{
+		$type = self::lockParameter($handler)?->getType();
 		$fits = static fn (string $name): bool => in_array($name, ['mixed', 'object'], true)
 			|| is_a(MessageLock::class, $name, true);
 		foreach (explode('|', (string) ($type ?? 'mixed')) as $alternative) {
