@@ -35,7 +35,7 @@ final class IgnoredOptions
 	/** @var array<class-string, array<string, array<string, mixed>>> the result of statedBy(), by class */
 	private array $stated = [];
 
-	/** @var array<class-string, array<int, true>> those that have passed without a stamp, by $mustRun */
+	/** @var array<class-string, array<int, array<int, true>>> those that have passed check() without a stamp */
 	private array $passed = [];
 
 	/** The first three arguments are the settings that apply where an option is missing. */
@@ -62,25 +62,23 @@ final class IgnoredOptions
 	/**
 	 * @param class-string $class
 	 * @param list<LockStamp> $stamps those of the message, of which the last one counts
-	 * @param bool $mustRun a refusal would lose a queued message, so a dropped option is only logged
+	 * @param bool $isQueued the message has its stamps for good, so a dropped option is only logged
+	 * @param bool $mayRefuse false: a refusal would lose the sender's message, so a variable is only logged too
 	 */
-	public function check(string $class, array $stamps, bool $mustRun): void
+	public function check(string $class, array $stamps, bool $isQueued, bool $mayRefuse): void
 	{
 		$stamp = array_pop($stamps);
-		if ($stamp === null && isset($this->passed[$class][(int) $mustRun])) {
+		if ($stamp === null && isset($this->passed[$class][(int) $isQueued][(int) $mayRefuse])) {
 			return;
 		}
 		if ($stamp === null) {
 			self::refuse(self::ofAttributes($class));
+			$this->report(self::ofVariables($class), $mayRefuse);
 		}
 		$reports = $stamp === null ? $this->ofClass($class) : $this->ofStamp($class, $stamps, $stamp);
-		if ($mustRun) {
-			$this->log($reports);
-		} else {
-			self::refuse($reports);
-		}
+		$this->report($reports, $mayRefuse && !$isQueued);
 		if ($stamp === null) {
-			$this->passed[$class][(int) $mustRun] = true;
+			$this->passed[$class][(int) $isQueued][(int) $mayRefuse] = true;
 		}
 	}
 
@@ -117,6 +115,14 @@ final class IgnoredOptions
 		if ($nearest === null) {
 			return;
 		}
+		if (Attributes::of($class)[$nearest]->isRepeated()) {
+			yield new Report(
+				'option-ignored',
+				"$nearest has more than one #[Locked] attribute, but a message has only one lock",
+				'To hold several locks, remove the attributes, and nest calls of Fenced::run() in the handler, '
+					. 'in a fixed order.',
+			);
+		}
 		$name = $stated[$nearest]['name'] ?? null;
 		if ($name !== null && is_a($nearest, LockedMessage::class, true)) {
 			$what = "the name in #[Locked] on $nearest is ignored, because lockName() names the lock";
@@ -129,6 +135,35 @@ final class IgnoredOptions
 					'option-ignored',
 					"$class does not take the lock that $other names, because only #[Locked] on $nearest counts",
 					"A message has one lock. Choose it with a #[Locked] attribute on $class.",
+				);
+			}
+		}
+	}
+
+	/**
+	 * Finds PHP's variables in the name, such as $wallet, ${wallet} or $this->wallet. A dollar sign before anything but
+	 * an arrow or a member of the message is ordinary text.
+	 *
+	 * @param class-string $class
+	 * @return iterable<Report>
+	 */
+	public static function ofVariables(string $class): iterable
+	{
+		$stated = is_a($class, LockedMessage::class, true) ? [] : self::statedBy($class);
+		$nearest = array_key_first($stated);
+		$name = (string) ($nearest === null ? '' : $stated[$nearest]['name'] ?? '');
+		preg_match_all('/\$(?|\{(\w+)\}|(\w+)(\??->\w+)?)/', $name, $variables, PREG_SET_ORDER);
+		// property_exists() does not see the private properties of a parent class.
+		$types = [$class, ...array_values(class_parents($class) ?: [])];
+		foreach ($variables as $variable) {
+			$has = static fn (string $type): bool =>
+				property_exists($type, $variable[1]) || method_exists($type, $variable[1]);
+			if (isset($variable[2]) || array_filter($types, $has) !== []) {
+				yield new Report(
+					'option-ignored',
+					"the name in #[Locked] on $nearest contains $variable[0], which PHP does not replace there",
+					'Write only the name of a public property or method in braces, as in "account:{id}". If the '
+						. 'dollar sign belongs in the name, implement LockedMessage.',
 				);
 			}
 		}
@@ -221,8 +256,12 @@ final class IgnoredOptions
 	}
 
 	/** @param iterable<Report> $reports */
-	private function log(iterable $reports): void
+	private function report(iterable $reports, bool $mayRefuse): void
 	{
+		if ($mayRefuse) {
+			self::refuse($reports);
+			return;
+		}
 		if ($this->logger === null) {
 			return;
 		}

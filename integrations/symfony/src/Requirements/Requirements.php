@@ -51,7 +51,7 @@ final class Requirements
 	}
 
 	/**
-	 * @param bool $mayRefuse false: a dropped option is only logged
+	 * @param bool $mayRefuse false: a dropped option or a variable in the name is only logged
 	 * @throws LogicException if it cannot be said: a mistake in the program
 	 */
 	public function of(Envelope $envelope, bool $mayRefuse = true): ?Requirement
@@ -65,7 +65,7 @@ final class Requirements
 		// A message from sync:// has both stamps, and is still inside its sender's call.
 		$isQueued = $envelope->last(ReceivedStamp::class) !== null
 			&& ($envelope->last(SentStamp::class) === null || $envelope->last(ConsumedByWorkerStamp::class) !== null);
-		$this->ignoredOptions()->check($message::class, $envelope->all(LockStamp::class), $isQueued || !$mayRefuse);
+		$this->ignoredOptions()->check($message::class, $envelope->all(LockStamp::class), $isQueued, $mayRefuse);
 		if ($stamp !== null) {
 			return $this->requirement($stamp->name, $stamp);
 		}
