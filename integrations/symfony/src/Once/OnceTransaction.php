@@ -38,6 +38,7 @@ final class OnceTransaction
 		private readonly ?Connections $connections = null,
 		private readonly ?OnceMiddleware $bus = null,
 		private readonly ?LoggerInterface $logger = null,
+		private readonly ?UnsavedChanges $unsaved = null,
 	) {
 	}
 
@@ -112,6 +113,7 @@ final class OnceTransaction
 		$hasRun = $fence->session()->onceFor($row, $work, $db->getTransactionNestingLevel(...));
 		$mark = $hasRun ? null : $row->readMark($fence->session()->raw);
 		$db->commit();
+		$this->unsaved?->watch($call->id, $this->databases->managersOf($db));
 		if ($call->hasWritten && $db->isTransactionActive()) {
 			$fence->afterRollback = $caches->evictEntities(...);
 		}

@@ -6,6 +6,8 @@ namespace RedisLock\Symfony\Reload;
 
 use BackedEnum;
 use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Event\ListenersInvoker;
+use Doctrine\ORM\Events;
 use Doctrine\ORM\Mapping\ClassMetadata;
 use Doctrine\ORM\PersistentCollection;
 use Stringable;
@@ -20,10 +22,11 @@ final class Unflushed
 {
 	/**
 	 * @param iterable<EntityManagerInterface> $managers
+	 * @param bool $onlyCertain leaves out the fields of a class with a postLoad listener, which may have decoded them
 	 * @return array<string, string> a description of each change, under a key for its object and field. It has no
 	 *         values or IDs, which may be secret
 	 */
-	public static function in(iterable $managers): array
+	public static function in(iterable $managers, bool $onlyCertain = false): array
 	{
 		$changes = [];
 		foreach ($managers as $manager) {
@@ -44,7 +47,9 @@ final class Unflushed
 				foreach ($manager->getClassMetadata($root)->isReadOnly ? [] : $entities as $entity) {
 					foreach (self::fieldsOf($manager, $entity) as $field) {
 						$class = $manager->getClassMetadata($entity::class);
-						$changes[spl_object_id($entity) . " $field"] = "$class->name::\$$field";
+						if (!$onlyCertain || !self::hasLoadListener($manager, $class)) {
+							$changes[spl_object_id($entity) . " $field"] = "$class->name::\$$field";
+						}
 					}
 				}
 			}
@@ -132,6 +137,13 @@ final class Unflushed
 		return $field !== $class->versionField && empty($mapping['notUpdatable'])
 			&& self::withoutEnums($current) !== self::withoutEnums($loaded)
 			&& !self::isConverted($class, $field, $loaded, $current);
+	}
+
+	/** @param ClassMetadata<object> $class */
+	private static function hasLoadListener(EntityManagerInterface $manager, ClassMetadata $class): bool
+	{
+		$systems = (new ListenersInvoker($manager))->getSubscribedSystems($class, Events::postLoad);
+		return $systems !== ListenersInvoker::INVOKE_NONE;
 	}
 
 	private static function withoutEnums(mixed $value): mixed
