@@ -15,7 +15,9 @@ use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 /** What the commands say about a lock's owner token, and about the jobs that wait for it. */
 final class InspectTest extends ContendedQueueTestCase
 {
-	private const HEADING = 'Parked jobs on the redis and database queues:';
+	private const HEADING = 'Parked jobs on the redis and database queues';
+
+	private const LISTED = self::HEADING . ', which wait without a process:';
 
 	#[TestWith(['redis', 'phpredis'])]
 	#[TestWith(['redis', 'predis'])]
@@ -34,10 +36,10 @@ final class InspectTest extends ContendedQueueTestCase
 
 		$this->assertStringContainsString("\nparked jobs: 3\n", $this->inspect('a'));
 		$this->assertSame([3, 1, 0], array_map($this->parked(...), ['a', 'b', 'c']));
-		$this->assertStringEndsWith(self::HEADING . "\n     3  a\n     1  b\n", $this->tool('ls'));
-		$this->assertStringEndsWith(self::HEADING . "\n     3  a\n     1  b\n", $this->tool('ls', '--waiting'));
-		$this->assertStringEndsWith(self::HEADING . "\n     1  b\n", $this->tool('inspect', 'b'));
-		$this->assertStringEndsWith(self::HEADING . " only for other locks\n", $this->tool('ls', 'c*'));
+		$this->assertStringEndsWith(self::LISTED . "\n     3  a\n     1  b\n", $this->tool('ls'));
+		$this->assertStringEndsWith(self::LISTED . "\n     3  a\n     1  b\n", $this->tool('ls', '--waiting'));
+		$this->assertStringEndsWith(self::LISTED . "\n     1  b\n", $this->tool('inspect', 'b'));
+		$this->assertStringEndsWith(self::HEADING . ": only for other locks\n", $this->tool('ls', 'c*'));
 		$this->assertJson($this->tool('inspect', 'a', '--json'));
 		$this->assertSame('', $this->tool('inspect', 'a', '--test'));
 		$this->assertStringNotContainsString('Parked', $this->tool('inspect', 'a', '--prefix=other:'));

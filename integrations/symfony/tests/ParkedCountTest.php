@@ -19,7 +19,9 @@ use Symfony\Component\Messenger\Stamp\DelayStamp;
 #[Group('with-the-extension')]
 final class ParkedCountTest extends WakeTestCase
 {
-	private const HEADING = "\nParked messages on doctrine:// transports:";
+	private const HEADING = "\nParked messages on doctrine:// transports";
+
+	private const LISTED = self::HEADING . ', which wait without a process:';
 
 	private array $argv;
 
@@ -46,18 +48,18 @@ final class ParkedCountTest extends WakeTestCase
 			$app->service(ToolCommand::class)->run(new ArrayInput([]), $output = new BufferedOutput());
 			return $output->fetch();
 		};
-		$this->assertSame(self::HEADING . " none\n", $summary('inspect', 'a'));
+		$this->assertSame(self::HEADING . ": none\n", $summary('inspect', 'a'));
 		$this->park($app, ['1', '2']);
 		$this->park($app, ['3'], 'json');
 		$this->park($app, ['4'], name: 'b');
 		$app->send('not parked', 'php', new DelayStamp(600_000));
 		$locks = [$this->hold('a'), $this->hold('b'), $this->hold('c')];
 
-		$this->assertSame(self::HEADING . "\n     3  a\n     1  b\n", $summary('ls'));
-		$this->assertSame(self::HEADING . "\n     1  b\n", $summary('inspect', 'b'));
+		$this->assertSame(self::LISTED . "\n     3  a\n     1  b\n", $summary('ls'));
+		$this->assertSame(self::LISTED . "\n     1  b\n", $summary('inspect', 'b'));
 		$this->assertSame('', $summary('ls', '--json'));
 		$locks[1]->release();
 		$app->db->executeStatement("UPDATE tasks SET delivered_at = created_at WHERE queue_name = 'json'");
-		$this->assertSame(self::HEADING . "\n     2  a\n", $summary('ls'), 'a worker has one of them');
+		$this->assertSame(self::LISTED . "\n     2  a\n", $summary('ls'), 'a worker has one of them');
 	}
 }

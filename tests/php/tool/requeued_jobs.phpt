@@ -18,7 +18,7 @@ function waiting(array $environment = []): array
 	};
 	$cell = '/^job .*  (yes|no process|unknown|no)\b/m';
 	return [
-		$find('/^waiting +(.*) \(jobs that .* queue are not counted\)$/m', ['inspect', 'job']),
+		$find('/^waiting +(.*) \(jobs that .* queue are counted separately, .*\)$/m', ['inspect', 'job']),
 		$find($cell, ['ls', 'job']),
 		$find($cell, ['top', '--count', '1', '-i', '0.2', 'job']),
 	];

@@ -68,7 +68,9 @@ final class ParkedSummary
 				$lines[] = sprintf('%6d  %s', $this->countFor($name), Printable::text($name));
 			}
 		}
-		$none = $this->counts === [] ? ' none' : ' only for other locks';
-		return ['', "$this->subject:" . ($lines === [] ? $none : ''), ...$lines, ...$this->warnings()];
+		$none = $this->counts === [] ? ': none' : ': only for other locks';
+		// The CLI has just said "no process" about the same locks.
+		$heading = $this->subject . ($lines === [] ? $none : ', which wait without a process:');
+		return ['', $heading, ...$lines, ...$this->warnings()];
 	}
 }

@@ -21,4 +21,12 @@ final class OnceIdTest extends WebhookTestCase
 		$this->assertSame(1000, $this->cents());
 		$this->assertTrue($this->service()->run('payment:0', $this->charge(...)));
 	}
+
+	public function testNoRetryRepeatsWhatCameBeforeIt(): void
+	{
+		$this->start('bus');
+		$handler = fn () => $this->service()->run('payment:', $this->charge(...));
+		$this->assertSame(['IncompleteIdError'], $this->consume($handler));
+		$this->assertSame(['IncompleteIdError'], $this->consume($handler, isFenced: false));
+	}
 }
