@@ -11,6 +11,9 @@ namespace RedisLock\Symfony\Config;
  */
 final class FailureTransports
 {
+	public const REMEDY = 'Set framework.messenger.failure_transport. If your broker keeps rejected messages itself, '
+		. 'set redislock.fence_writes to true instead.';
+
 	/** @param Settings $unprotected the DSN of each transport that has no failure transport and is none, by name */
 	public function __construct(private readonly Settings $unprotected)
 	{
@@ -21,5 +24,17 @@ final class FailureTransports
 		$dsn = $this->unprotected->get($transport);
 		// These two stand in for a queue in development and tests, and keep no message anyway.
 		return is_string($dsn) && preg_match('~^(sync|in-memory)://~', $dsn) !== 1;
+	}
+
+	/** @return list<array<string, string>> for doctor, if the application's workers need a failure transport */
+	public function findings(): array
+	{
+		$names = array_filter(array_map(strval(...), $this->unprotected->names()), $this->isMissingFor(...));
+		return array_map(static fn (string $name): array => [
+			'id' => 'failure-transport-missing',
+			'severity' => 'problem',
+			'what' => "the transport \"$name\" has no failure transport, so its workers refuse to start",
+			'remedy' => self::REMEDY,
+		], array_values($names));
 	}
 }

@@ -58,6 +58,12 @@ final class Settings
 		return array_map($this->get(...), array_keys($this->values));
 	}
 
+	/** @return list<int|string> */
+	public function names(): array
+	{
+		return array_keys($this->values);
+	}
+
 	/** The report about a setting that has no effect at all. */
 	public static function ignored(string $setting, string $why, string $remedy): Report
 	{

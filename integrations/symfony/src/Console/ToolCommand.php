@@ -12,6 +12,7 @@ use RedisLock\Common\Console\ToolProcess;
 use RedisLock\Common\Support\Host;
 use RedisLock\Pdo\Console\Diagnosis;
 use RedisLock\Symfony\Config\Dsn;
+use RedisLock\Symfony\Config\FailureTransports;
 use RedisLock\Symfony\Doctor\Audit;
 use RedisLock\Symfony\Doctor\DoctorOptions;
 use RedisLock\Symfony\Doctor\SettingsCheck;
@@ -41,6 +42,7 @@ final class ToolCommand extends Command
 		private readonly ?string $prefix,
 		private readonly ?Databases $databases = null,
 		private readonly ?SettingsCheck $settings = null,
+		private readonly ?FailureTransports $failureTransports = null,
 		private readonly ?Audit $audit = null,
 		private readonly ?DoctorOptions $doctor = null,
 		private readonly ?ParkedCount $parked = null,
@@ -90,6 +92,7 @@ final class ToolCommand extends Command
 				...($dsn === null ? $this->checkEmptyDsn() : []),
 				...($this->settings?->findings() ?? []),
 				...($this->audit?->findings() ?? []),
+				...($this->failureTransports?->findings() ?? []),
 				...($this->databases?->examine($this->usesFenceTable()) ?? []),
 			]);
 		}

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Symfony\Config\FailureTransports;
+use RedisLock\Symfony\Console\ToolCommand;
 use RedisLock\Symfony\Handling\FencedWrites;
 use RedisLock\Symfony\Handling\Readiness;
 use RedisLock\Symfony\Requirements\Requirements;
@@ -67,6 +68,10 @@ final class DefaultFencingPass implements CompilerPassInterface
 		}
 		if ($container->hasDefinition(Readiness::class)) {
 			$container->getDefinition(Readiness::class)->replaceArgument(2, true);
+			if ($container->hasDefinition(ToolCommand::class)) {
+				$container->getDefinition(ToolCommand::class)
+					->replaceArgument(4, new Reference(FailureTransports::class));
+			}
 		}
 	}
 }

@@ -59,8 +59,7 @@ final class Readiness
 		foreach ($transports as $name) {
 			if ($this->failureTransports->isMissingFor($name)) {
 				throw new LogicException("The transport \"$name\" has no failure transport, so Messenger would delete "
-					. 'a message whose writes are refused. Set framework.messenger.failure_transport. If your broker '
-					. 'keeps rejected messages itself, set redislock.fence_writes to true instead.');
+					. 'a message whose writes are refused. ' . FailureTransports::REMEDY);
 			}
 		}
 	}
