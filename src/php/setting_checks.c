@@ -35,7 +35,9 @@ void php_redislock_find_misspelled_settings(void)
 
 	misspelled_name = misspelled_prefix = NULL;
 	ZEND_HASH_FOREACH_STR_KEY(php_ini_get_configuration_hash(), name) {
-		if (name == NULL || !looks_like_ours(ZSTR_VAL(name)) || zend_hash_exists(EG(ini_directives), name)) {
+		/* redislock.quorum_max_ttl was a setting once, so it is no typing error. */
+		if (name == NULL || !looks_like_ours(ZSTR_VAL(name)) || zend_hash_exists(EG(ini_directives), name)
+			|| zend_string_equals_literal(name, "redislock.quorum_max_ttl")) {
 			continue;
 		}
 		if (looks_like_prefix(ZSTR_VAL(name))) {

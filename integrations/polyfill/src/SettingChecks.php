@@ -14,7 +14,7 @@ use ValueError;
 final class SettingChecks
 {
 	private const KNOWN = '~^redislock\.(servers|prefix|(connect_|idle_)?timeout|retry_for|persistent|fence_retention'
-		. '|interrupt|stats(_groups)?)$~D';
+		. '|interrupt|stats(_groups)?|quorum_max_ttl)$~D';
 	private const PREFIX = '~pref|fix~i';
 
 	/** @var ?list<string> */

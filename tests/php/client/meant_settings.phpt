@@ -42,6 +42,7 @@ $correct = [
 	'no setting' => [''],
 	'a comment and other settings' => ["; redislock.server = a\nredislock.timeout = 2\nredis.session.lock_expire = 1"],
 	"another extension's setting" => ['redis.local_cache = 1'],
+	'a former setting' => ['redislock.quorum_max_ttl = 60'],
 	'localhost on purpose' => ["redislock.servers = \"redis://127.0.0.1:6379\"\nredislock.future = 1"],
 	'arguments' => ["redislock.server = a\nredislock.prefx = a", $variables, $own],
 	'php.ini quotes the variables' => [$both, $variables],
@@ -77,4 +78,4 @@ if (on_polyfill()) {
 unlink($file);
 done();
 --EXPECTREGEX--
-(33|polyfill: 25) checks passed
+(34|polyfill: 26) checks passed
