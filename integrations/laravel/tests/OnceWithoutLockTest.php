@@ -197,18 +197,6 @@ final class OnceWithoutLockTest extends DatabaseTestCase
 		$this->assertSame([0, true], [$this->database->committed(), Once::run('id', self::write(...))]);
 	}
 
-	public function testAnIdWithoutItsValueIsRefused(): void
-	{
-		$this->useDatabase('sqlite');
-		$write = self::write(...);
-		$locked = static fn () => Fenced::writes('a')->run(static fn () => Fenced::once('payment:', $write));
-		foreach ([static fn () => Once::run('payment:', $write), $locked] as $call) {
-			$this->assertThrows($call, ValueError::class, '"payment:" has nothing after its colon');
-		}
-		$this->assertSame([0, 0], [$this->database->committed(), DB::transactionLevel()]);
-		$this->assertTrue(Once::run('payment:0', $write));
-	}
-
 	public function testMistakesNameTheirRemedy(): void
 	{
 		$this->useDatabase('sqlite');

@@ -8,7 +8,6 @@ use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\CleanUp;
-use RedisLock\Pdo\Console\IdCommand;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Table\RawConnection;
@@ -16,7 +15,6 @@ use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Writes\UnfinishedException;
-use ValueError;
 
 /** The time and the mark of an id, and what is left of it after exit(). */
 final class IdRowTest extends TestCase
@@ -59,37 +57,6 @@ final class IdRowTest extends TestCase
 		$this->assertSame([-1, -2, -3], $marks->fetchAll(PDO::FETCH_COLUMN));
 	}
 
-	public function testAnIdThatIsOnlyAWordAndAColonIsRefused(): void
-	{
-		$pdo = Server::fresh('sqlite')->connect();
-		$before = self::rows($pdo);
-		$guard = new FenceGuard($pdo);
-		foreach (['payment:', 'stripe.pay-out_2:', 'App\Jobs\Pay:', 'überweisung:'] as $id) {
-			$once = fn () => $guard->once('a', 1, $id, $this->fail(...));
-			$this->assertFails(ValueError::class, 'has nothing after its colon', $once);
-		}
-		$this->assertSame($before, self::rows($pdo));
-		// The last part of a longer ID may be optional, and a binary ID can end with any byte.
-		foreach (['payment', 'payment:0', 'report:7:', 'net:fe80::', "\0\0\0:", "a\xff:", "payment:\n"] as $id) {
-			$this->assertTrue($guard->once('a', 1, $id, static fn () => null), $id);
-		}
-	}
-
-	public function testSuchAnIdOfAnEarlierVersionIsNotSkippedAndCanBeForgotten(): void
-	{
-		$pdo = Server::fresh('sqlite')->connect();
-		$before = self::rows($pdo);
-		$key = '}:redislock:once:' . hash('sha256', ':payment:');
-		$pdo->exec("INSERT INTO redislock_fences VALUES (CAST('$key' AS BLOB), 1700000000000000, 5)");
-		$once = fn () => (new FenceGuard($pdo))->once('a', 1, 'payment:', $this->fail(...));
-		$this->assertFails(ValueError::class, 'would run again under a new ID', $once);
-		$lines = new \ArrayObject();
-		$command = new IdCommand(self::raw($pdo), 'main', null, $lines->append(...), static fn () => true);
-		$this->assertSame(0, $command->run('payment:', resolve: false, forget: true));
-		$this->assertStringStartsWith('The ID "payment:" is recorded', $lines[0]);
-		$this->assertSame($before, self::rows($pdo));
-	}
-
 	public function testAMarkIsSeenPastTheSnapshotOfMySql(): void
 	{
 		$server = Server::fresh('mysql');
@@ -125,11 +92,6 @@ final class IdRowTest extends TestCase
 			$this->assertSame($value, $pdo->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
 			$this->assertTrue((new FenceGuard($pdo))->once('a', 1, 'id', static fn () => null));
 		}
-	}
-
-	private static function rows(PDO $pdo): array
-	{
-		return $pdo->query('SELECT * FROM redislock_fences')->fetchAll();
 	}
 
 	private static function raw(PDO $pdo): RawConnection

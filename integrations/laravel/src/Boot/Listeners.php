@@ -52,7 +52,6 @@ use RedisLock\Laravel\Unique\UniqueJobs;
 use RedisLock\Laravel\Writes\CallbackWatcher;
 use RedisLock\Laravel\Writes\FencedPdo;
 use RedisLock\Laravel\Writes\FencedWrites;
-use RedisLock\Pdo\Table\IncompleteIdError;
 use RedisLock\Pdo\Writes\UnfinishedException;
 
 /**
@@ -245,10 +244,9 @@ final class Listeners
 	{
 		JobRun::end($event->job);
 		$problem = $event->exception;
-		$isFinal = $problem instanceof UnfinishedException || $problem instanceof StaleModelException
-			|| $problem instanceof IncompleteIdError;
+		$isFinal = $problem instanceof UnfinishedException || $problem instanceof StaleModelException;
 		if ($isFinal && !$event->job->isDeletedOrReleased()) {
-			// Each retry would meet the same mark, model or ID, and a job without a limit of tries would never end.
+			// Each retry would meet the same mark or model, and a job without a limit of tries would never end.
 			$event->job->fail($problem);
 		}
 	}

@@ -21,9 +21,6 @@ final class IdRow
 	/** The 9th of September 2001 in microseconds. No fence of redislock is below, and no counter gets there. */
 	public const FIRST_TIME = 1_000_000_000_000_000;
 
-	/** What "payment:$id" becomes if $id is missing. The word may be the name of a class. */
-	private const WITHOUT_VALUE = '/^\p{L}[\p{L}\p{N}_.\\\\-]*:$/uD';
-
 	private readonly string $resource;
 
 	/**
@@ -38,7 +35,7 @@ final class IdRow
 	 */
 	private readonly int $nonce;
 
-	public function __construct(private readonly string $id, ?int $fence, ?string $prefix = null)
+	public function __construct(string $id, ?int $fence, ?string $prefix = null)
 	{
 		if ($id === '' || strlen($id) > self::MAX_ID_LENGTH) {
 			throw new ValueError('The once() ID must be 1 to ' . self::MAX_ID_LENGTH . ' bytes, not ' . strlen($id));
@@ -59,16 +56,9 @@ final class IdRow
 		return $isOfId ? 'sha256:' . hash('sha256', $resource) : $resource;
 	}
 
-	/**
-	 * Records the ID in the open transaction. Returns false if it was already recorded.
-	 *
-	 * @throws IncompleteIdError if the ID is only a word and a colon. A stored one can still be read and deleted
-	 */
+	/** Records the ID in the open transaction. Returns false if it was already recorded. */
 	public function insert(RawConnection $raw): bool
 	{
-		if (preg_match(self::WITHOUT_VALUE, $this->id) === 1) {
-			throw new IncompleteIdError($this->id);
-		}
 		try {
 			return $raw->withRights(
 				fn () => $raw->dialect->insert($raw->pdo(), $this->resource, $this->time, $this->nonce),

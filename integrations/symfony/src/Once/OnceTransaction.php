@@ -12,7 +12,6 @@ use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Table\IdRow;
-use RedisLock\Pdo\Table\IncompleteIdError;
 use RedisLock\Pdo\Table\OnceCallback;
 use RedisLock\Pdo\Table\OnExit;
 use RedisLock\Pdo\Writes\Scope;
@@ -74,9 +73,6 @@ final class OnceTransaction
 			);
 		} catch (Throwable $problem) {
 			$discard(fn () => $this->undo($db, $call, $level));
-			if ($problem instanceof IncompleteIdError && $this->bus?->isHandling()) {
-				throw new UnrecoverableMessageHandlingException($problem->getMessage(), 0, $problem);
-			}
 			if ($problem instanceof PDOException && $given === null && $call->managersInUse === null) {
 				// Convert to DBAL's exception, on which callers retry. MessageLock::once() keeps PDO's, because its
 				// callers may rely on that.
