@@ -132,6 +132,7 @@ final class RawConnection
 		try {
 			Sql::rows($this->pdo(), $sql);
 		} finally {
+			// @phpstan-ignore booleanAnd.rightAlwaysFalse (the statement has changed the answer)
 			if ($mayBegin && $this->pdo()->inTransaction()) {
 				$this->sendIfPossible([$this->dialect::ROLLBACK]);
 			}
