@@ -4,6 +4,8 @@ A callback that leaves its work to a generator is refused, and one that returns 
 redislock
 --SKIPIF--
 <?php require __DIR__ . '/../include/skipif.inc'; ?>
+--INI--
+opcache.jit=disable
 --FILE--
 <?php
 
