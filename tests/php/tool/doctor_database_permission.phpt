@@ -20,7 +20,7 @@ $admin = $server->connect();
 foreach ([0, 2] as $database) {
 	$admin->must('ACL', 'SETUSER', 'app', 'reset', 'on', '>s3cret', '~*', '+@all', 'db=1');
 	$dsn = $server->dsn('app:s3cret', "db=$database");
-	$acquire = fn () => (new RedisLock\Client($dsn, timeout: 30.0))->lock("job$database", 60.0)->acquire();
+	$acquire = fn () => acquire_briefly((new RedisLock\Client($dsn, timeout: 30.0))->lock("job$database", 60.0));
 	$failure = throws(RedisLock\ServerException::class, $acquire, "database $database: a lock fails", 'db= rule');
 	check(!str_contains($failure->getMessage(), '+eval'), 'and its exception lists no commands');
 
