@@ -107,7 +107,7 @@ final class System
 		return [$master, ...array_filter($this->watched->servers, $isReplica)];
 	}
 
-	private static function hasWrittenItsFile(RedisServer $server): bool
+	public static function hasWrittenItsFile(RedisServer $server): bool
 	{
 		$info = $server->connect()->info('persistence');
 		return $info['aof_rewrite_in_progress'] === '0' && $info['aof_rewrite_scheduled'] === '0';

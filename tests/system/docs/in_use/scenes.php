@@ -128,7 +128,7 @@ function move(string $scene, Section $section): void
 		},
 	]);
 	$application->verify('after the move');
-	wait_until(fn () => has_written_its_file($new), 'the append-only file is written');
+	wait_until(fn () => System::hasWrittenItsFile($new), 'the append-only file is written');
 	$new->shutDown();
 	$new->boot();
 	$application->verify('after a restart');
