@@ -36,7 +36,7 @@ final class OldSnapshotTest extends RunTestCase
 	#[TestWith([false], 'with fenceWrites(false)')]
 	public function testEachFormOfQueryReadsCurrentRows(bool $isFenced): void
 	{
-		$this->useDatabase('mysql');
+		$this->useMySql();
 		DB::statement('CREATE VIEW first_counter AS SELECT n FROM counters WHERE id = 1');
 		$job = fn (Closure $work) => $this->runSynchronously($work, [Fenced::writes('a')->fenceWrites($isFenced)]);
 		DB::beginTransaction();
@@ -54,7 +54,7 @@ final class OldSnapshotTest extends RunTestCase
 
 	public function testATransactionThatLaravelDoesNotCount(): void
 	{
-		$this->useDatabase('mysql');
+		$this->useMySql();
 		DB::getPdo()->beginTransaction();
 		DB::scalar(self::QUERIES[0]);
 		$this->addTenElsewhere();
@@ -71,7 +71,7 @@ final class OldSnapshotTest extends RunTestCase
 
 	public function testAReadOnlyTransaction(): void
 	{
-		$this->useDatabase('mysql');
+		$this->useMySql();
 		DB::unprepared('START TRANSACTION READ ONLY');
 		DB::scalar(self::QUERIES[0]);
 		$this->addTenElsewhere();
@@ -83,9 +83,16 @@ final class OldSnapshotTest extends RunTestCase
 
 	public function testTheJobsOwnTransactionLocksNoRowThatItOnlyReads(): void
 	{
-		$this->useDatabase('mysql');
+		$this->useMySql();
 		$this->database->pdo->exec('SET innodb_lock_wait_timeout = 1');
 		self::fenced(fn () => DB::transaction(fn () => [DB::scalar(self::QUERIES[0]), $this->addTenElsewhere()]));
 		$this->assertCounters(10, 0);
+	}
+
+	private function useMySql(): void
+	{
+		$this->useDatabase('mysql');
+		// With this setting, MariaDB refuses to lock a row that has changed since the snapshot.
+		DB::unprepared('SET @a = 0 /*M!110602 , innodb_snapshot_isolation = OFF */');
 	}
 }

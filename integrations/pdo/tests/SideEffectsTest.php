@@ -151,7 +151,7 @@ final class SideEffectsTest extends TestCase
 	{
 		$server = Server::fresh('pgsql');
 		$job = new Job($server->connect(), 5);
-		$sql = self::WRITE . " AND '' <> " . $job->pdo->quote(json_encode(str_repeat('é', 1_500_000)));
+		$sql = self::WRITE . " AND '' <> E'" . str_repeat('a\n', 1_500_000) . "'";
 		$write = fn () => Unfenced::run(fn () => $job->fenced->statement($sql, fn () => $job->pdo->exec($sql)));
 		if (PHP_VERSION_ID < 80500) {
 			$this->assertSame([1, 1], [$job->underFence($write), self::sum($server)]);

@@ -88,6 +88,8 @@ final class UnfinishedOnceTest extends TestCase
 		$server = Server::fresh('mysql');
 		$pdo = $server->connect();
 		$other = $server->connect();
+		// With this setting, MariaDB refuses the ID's row itself.
+		$pdo->exec('SET @unused = 0 /*M!110602 , innodb_snapshot_isolation = OFF */');
 		$pdo->beginTransaction();
 		$pdo->query('SELECT * FROM writes')->fetchAll();
 		(new FenceGuard($other))->once('b', 5, 'id', static fn () => null);
