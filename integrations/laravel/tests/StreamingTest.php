@@ -153,6 +153,17 @@ final class StreamingTest extends DatabaseTestCase
 		$this->assertSame([1, 2, 3], $ids);
 	}
 
+	public function testAJobWithoutAQueryLeavesTheCursorOfItsCallersTransactionAlone(): void
+	{
+		$ids = [];
+		DB::transaction(function () use (&$ids): void {
+			foreach (DB::cursor(self::READ) as $row) {
+				$ids[] = $this->runSynchronously(static fn () => $row->id, [new Fenced('a')]);
+			}
+		});
+		$this->assertSame([1, 2, 3], $ids);
+	}
+
 	public function testFencedTransactionDoesNotSilentlyEndACursor(): void
 	{
 		$job = static function (object $job): array {
