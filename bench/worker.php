@@ -6,13 +6,10 @@ namespace Bench;
 
 is_file(__DIR__ . '/.peers/vendor/autoload.php') && require __DIR__ . '/.peers/vendor/autoload.php';
 // Our packages, as they are here.
-// What the packages get from redislock/cli.
-require_once __DIR__ . '/../tool/Duration.php';
-require_once __DIR__ . '/../tool/Support/Seconds.php';
-require_once __DIR__ . '/../tool/Support/Text.php';
 spl_autoload_register(static function (string $class): void {
-	if (preg_match('~^RedisLock\\\\(Laravel|Symfony|Worker)\\\\(.+)$~', $class, $found) === 1) {
-		require __DIR__ . '/../integrations/' . strtolower($found[1]) . '/src/' . strtr($found[2], '\\', '/') . '.php';
+	if (preg_match('~^RedisLock\\\\(\w+)\\\\(.+)$~', $class, $found) === 1) {
+		$folder = $found[1] === 'Tool' ? 'tool' : 'integrations/' . strtolower($found[1]) . '/src';
+		require __DIR__ . "/../$folder/" . strtr($found[2], '\\', '/') . '.php';
 	}
 });
 
