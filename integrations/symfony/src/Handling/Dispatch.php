@@ -77,9 +77,22 @@ final class Dispatch
 	 */
 	private array $finished = [];
 
-	/** @param bool $mayLockLate the application has a database, which middleware may read before the lock is acquired */
-	public function __construct(public readonly ?self $parent, public readonly bool $mayLockLate)
+	/**
+	 * @param bool $mayLockLate the application has a database, which middleware may read before the lock is acquired
+	 * @param bool $isInSendersTransaction a transaction was open before the middleware, and so will outlast it
+	 */
+	public function __construct(
+		public readonly ?self $parent,
+		public readonly bool $mayLockLate,
+		private readonly bool $isInSendersTransaction,
+	) {
+	}
+
+	/** Whether an inner lock lasts until the open transaction ends, as it does under doctrine_transaction. */
+	public function keepsLocksUntilCommit(): bool
 	{
+		return $this->inTransaction !== false
+			&& (!$this->isInSendersTransaction || $this->parent?->keepsLocksUntilCommit());
 	}
 
 	/** Whether the envelope is this message, coming back from sync://. */

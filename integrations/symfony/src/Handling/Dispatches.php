@@ -59,7 +59,7 @@ final class Dispatches
 		$outer = $this->current();
 		// A worker may run inside a handler. Its messages do not belong to that handler's work.
 		$isConsumed = $envelope->last(ConsumedByWorkerStamp::class) !== null;
-		$dispatch = new Dispatch($isConsumed ? null : $outer, $mayLockLate);
+		$dispatch = new Dispatch($isConsumed ? null : $outer, $mayLockLate, $this->isInTransaction());
 		$dispatch->queue = $isConsumed ? $envelope->last(ReceivedStamp::class)?->getTransportName() : $outer?->queue;
 		$handled = null;
 		$problem = null;
