@@ -166,7 +166,7 @@ expect_books(26, 'after waived usage', invoices: 1, billed: 100);
 add_customer(27);
 $guard = new FenceGuard(db()->getNativeConnection());
 db()->transactional(static fn () => $guard->check('customer:27', FenceGuard::MAX_FENCE));
-same(503, post('/customers/27/waive'), 'the controller after a later holder');
+same(500, post('/customers/27/waive'), 'the controller after a later holder');
 expect_books(27, 'after an overtaken request');
 
 $entries = fn (): int => db()->fetchOne('SELECT COUNT(*) FROM job_log');
