@@ -214,6 +214,19 @@ final class Statement
 		return $this->isScript;
 	}
 
+	/**
+	 * Whether a transaction of ours can contain it. PostgreSQL runs any script in one transaction, even with DDL, unless
+	 * the script begins or ends one. END may also close the body of a function.
+	 */
+	public function isAtomicWrite(): bool
+	{
+		return $this->kind === StatementKind::Write || (
+			$this->kind === StatementKind::Other && $this->isScript && $this->driver === 'pgsql'
+			&& !$this->matches('/^(begin|start|commit|rollback|abort|prepare\s+transaction)\b/')
+			&& (!$this->matches('/^end\b/') || $this->matches('/\bbegin\s+atomic\b/'))
+		);
+	}
+
 	/** Returns the table if the statement clearly uses only one, and otherwise null. */
 	public function table(): ?string
 	{
@@ -275,7 +288,7 @@ final class Statement
 
 	public function writesAndMayReturnRows(): bool
 	{
-		return $this->kind === StatementKind::Write
+		return $this->isAtomicWrite()
 			&& ($this->hasReturning() || $this->matches('/^(?!(insert|update|delete|merge)\b)/'));
 	}
 

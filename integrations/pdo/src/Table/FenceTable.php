@@ -295,7 +295,7 @@ final class FenceTable
 	public function addCheck(Statement $statement, array $claims): ?string
 	{
 		$script = new Script($statement, $this->raw);
-		$place = $script->placeOfCheck(array_slice(explode('.', $this->name), -1)[0]);
+		$place = $script->placeOfCheck();
 		if ($place === null) {
 			return null;
 		}

@@ -55,7 +55,7 @@ final class RawConnection
 	private bool $roleFitsSchema = false;
 
 	/** @param string $howToCreate the framework's way to create the table */
-	public function __construct(PDO $pdo, private readonly string $table, private readonly string $howToCreate)
+	public function __construct(PDO $pdo, public readonly string $table, private readonly string $howToCreate)
 	{
 		$this->pdo = WeakReference::create($pdo);
 		$this->driver = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME);

@@ -5,6 +5,7 @@ namespace RedisLock\Pdo\Table;
 
 use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\Sql\Statement;
+use RedisLock\Pdo\Sql\StatementKind;
 
 /**
  * A text with several statements. Most are wrapped in a transaction like any other write. This class recognizes those
@@ -35,14 +36,24 @@ final class Script
 		| ^(?:drop|alter) \s+ (?:schema|database|owned) \b ~xs
 		REGEX;
 
+	/** PostgreSQL's statements that leave the fence table and the rights to it alone, unless they name that table. */
+	private const SPARES_TABLE = <<<'REGEX'
+		(?: select | with | insert | update | delete | merge | copy | set | reset | lock
+		| create | truncate | analy[sz]e | refresh | reindex | comment | grant | notify
+		| (?:alter|drop) \s+ (?:table|index|view|materialized|sequence|trigger|function|type) ) \b
+		REGEX;
+
 	public function __construct(private readonly Statement $statement, private readonly RawConnection $raw)
 	{
 	}
 
-	/** Whether it changes a setting that a transaction would refuse to change, or would silently leave as it is. */
+	/** Whether it changes a setting that our transaction would refuse to change, or would silently leave as it is. */
 	public function needsAutocommit(): bool
 	{
 		return match ($this->raw->driver) {
+			// A check that comes first takes the transaction's snapshot.
+			'pgsql' => $this->statement->kind === StatementKind::Other && $this->needsCheckFirst()
+				&& $this->statement->matches('/^set\s+(session\s+|local\s+)?transaction/'),
 			'mysql' => $this->statement->matches(self::MYSQL_SETTINGS)
 				|| $this->statement->text->has(self::MARIADB_SETTINGS),
 			'sqlite' => $this->statement->matches('/^pragma\b.*\b(synchronous\s*[=(]|wal_checkpoint\b)/s')
@@ -52,12 +63,18 @@ final class Script
 		};
 	}
 
-	/**
-	 * Returns the offset of the COMMIT before which the check belongs, or null if the check has no safe place.
-	 *
-	 * @param string $table the name of the fence table, which a dump may restore
-	 */
-	public function placeOfCheck(string $table): ?int
+	/** Whether a check at the end of our transaction could reject the holder, as after a reset of the whole schema. */
+	public function needsCheckFirst(): bool
+	{
+		$script = $this->statement;
+		if ($script->kind === StatementKind::Write) {
+			return $script->needsCheckFirst();
+		}
+		return $script->hindersCheck() || $script->matches('~^(?!' . self::SPARES_TABLE . ')~x') || $this->mayUseTable();
+	}
+
+	/** Returns the offset of the COMMIT before which the check belongs, or null if the check has no safe place. */
+	public function placeOfCheck(): ?int
 	{
 		$script = $this->statement;
 		if (!$script->mayCommit() || $script->matches(self::FORBIDS_CHECK)) {
@@ -69,7 +86,7 @@ final class Script
 		}
 		// On PostgreSQL, the check can return to the previous schema for a moment.
 		$isHindered = $script->hindersCheck() && !($this->raw->driver === 'pgsql' && $script->changesSchema());
-		return $isHindered || $this->mayUse($table) ? null : $this->lastCommit();
+		return $isHindered || $this->mayUseTable() ? null : $this->lastCommit();
 	}
 
 	/** Whether it has more than ordinary writes. A function or a DO block can switch the schema without our seeing it. */
@@ -79,8 +96,10 @@ final class Script
 			|| $this->statement->matches('/^(?!(begin|start|commit|end|insert|update|delete)\b)/');
 	}
 
-	private function mayUse(string $table): bool
+	/** A dump may restore the fence table. */
+	private function mayUseTable(): bool
 	{
+		$table = array_slice(explode('.', $this->raw->table), -1)[0];
 		// SQLite takes a literal for a name where it expects one.
 		$quote = $this->raw->driver === 'sqlite'
 			? '["`[] | (?: (?<!distinct\s) from | into | update | table | exists | \bto | \. ) \s*+ \''
