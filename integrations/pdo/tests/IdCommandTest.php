@@ -46,6 +46,8 @@ final class IdCommandTest extends TestCase
 		$this->assertCommand(0, 'The ID was deleted', 'a', 'forget');
 		$this->assertCommand(0, 'is not recorded', 'a');
 		$this->assertCommand(0, 'It is flagged', 'b');
+		$this->record('payment:');
+		$this->assertCommand(1, 'only a prefix%aadd a value', 'payment:', 'resolve', $this->fail(...));
 	}
 
 	/** While it asks, somebody else forgets the id, and the job runs again with the same outcome. */
@@ -102,7 +104,7 @@ final class IdCommandTest extends TestCase
 		// The stored flag of a callback that wrote and then called release(), which fails no call.
 		$this->raw->pdo()->exec('UPDATE redislock_fences SET checks = -4 WHERE checks = -1');
 		$this->assertSame([], $this->findings());
-		foreach (Unfinished::cases() as $cause) {
+		foreach (Unfinished::STORED as $cause) {
 			$this->record($cause->name)->mark($this->raw, $cause);
 		}
 		$this->assertSame(['hint fence-table-marks: once() has flagged 3 of 5 IDs as unfinished'], $this->findings());

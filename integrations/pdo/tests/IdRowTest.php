@@ -42,7 +42,7 @@ final class IdRowTest extends TestCase
 	{
 		$pdo = Server::fresh($driver)->connect();
 		$raw = self::raw($pdo);
-		foreach (Unfinished::cases() as $cause) {
+		foreach (Unfinished::STORED as $cause) {
 			[$first, $second] = [new IdRow($cause->name, null), new IdRow($cause->name, null)];
 			$this->assertSame([true, false], [$first->insert($raw), $second->insert($raw)]);
 			$this->assertSame([true, false], [$first->exists($raw), $second->exists($raw)]);

@@ -68,7 +68,7 @@ final class UnfinishedOnceTest extends TestCase
 		$guard = new FenceGuard($pdo);
 		$guard->once('a', 5, 'id', static fn () => null);
 		$again = fn () => $guard->once('a', 5, 'id', fn () => $this->fail('The callback ran twice'));
-		foreach (Unfinished::cases() as $flag) {
+		foreach (Unfinished::STORED as $flag) {
 			self::flag($pdo, $flag->value);
 			try {
 				$again();

@@ -131,7 +131,7 @@ final class Diagnosis
 	/** @return list<array{string, string, string, string}> */
 	private static function marks(PDO $pdo, Dialect $dialect): array
 	{
-		$values = array_column(Unfinished::cases(), 'value');
+		$values = array_column(Unfinished::STORED, 'value');
 		[$read, $marked] = $dialect->countChecks($pdo, IdRow::PREFIX, $values, self::IDS_TO_READ);
 		$ids = $read === self::IDS_TO_READ ? "a sample of $read" : $read;
 		$remedy = 'search your log for "once() has skipped the id", and inspect each ID that you find with the '

@@ -68,6 +68,9 @@ final class IdCommand
 		if ($resolve && $recorded->cause() === null) {
 			return self::SUCCESS;
 		}
+		if ($resolve && $recorded->unfinished === Unfinished::OnlyPrefix) {
+			return $this->end(self::REFUSED, 'Nothing was changed. Instead, let your code add a value to this ID.');
+		}
 		if (!($this->confirm)($resolve ? self::RESOLVE : self::FORGET)) {
 			return $this->end(self::REFUSED, 'Nothing was changed. To proceed, answer yes or pass --force.');
 		}

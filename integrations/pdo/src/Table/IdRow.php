@@ -35,7 +35,7 @@ final class IdRow
 	 */
 	private readonly int $nonce;
 
-	public function __construct(string $id, ?int $fence, ?string $prefix = null)
+	public function __construct(public readonly string $id, ?int $fence, ?string $prefix = null)
 	{
 		if ($id === '' || strlen($id) > self::MAX_ID_LENGTH) {
 			throw new ValueError('The once() ID must be 1 to ' . self::MAX_ID_LENGTH . ' bytes, not ' . strlen($id));
@@ -97,7 +97,7 @@ final class IdRow
 		} catch (PDOException $problem) {
 			throw $raw->missingOr($problem);
 		}
-		return $row === null ? null : new RecordedId(...$row);
+		return $row === null ? null : new RecordedId(...$row, isOnlyPrefix: IdText::isOnlyPrefix($this->id));
 	}
 
 	/** Clears the mark. False if the row has changed since it was read. */

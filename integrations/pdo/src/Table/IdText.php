@@ -10,6 +10,16 @@ namespace RedisLock\Pdo\Table;
  */
 final class IdText
 {
+	/**
+	 * Whether the value after a prefix is missing, as in "payment:" or "payment-event-". An ID with a digit has a value,
+	 * apart from a version such as "v2". Random IDs can end in the other separators, so only words may precede those.
+	 */
+	public static function isOnlyPrefix(string $id): bool
+	{
+		$id = (string) preg_replace('/\bv\d\b/', 'v', $id);
+		return preg_match('~^(\D*:|([A-Z]?[a-z]++[-_.:/#| ]++)++)$~D', $id) === 1;
+	}
+
 	public static function quoted(string $id): string
 	{
 		$json = json_encode($id, JSON_INVALID_UTF8_SUBSTITUTE | JSON_UNESCAPED_SLASHES | JSON_UNESCAPED_UNICODE);

@@ -21,15 +21,15 @@ final class RecordedId
 	public readonly ?Unfinished $unfinished;
 
 	/** @param int $time microseconds since 1970 */
-	public function __construct(public readonly int $time, public readonly int $checks)
+	public function __construct(public readonly int $time, public readonly int $checks, bool $isOnlyPrefix)
 	{
-		$this->unfinished = Unfinished::tryFrom($checks);
+		$this->unfinished = $isOnlyPrefix ? Unfinished::OnlyPrefix : Unfinished::tryFrom($checks);
 	}
 
 	/** Explains why the ID has a flag of any kind, or returns null if it has none. */
 	public function cause(): ?string
 	{
-		return $this->checks === self::RELEASED_AFTER_WRITE
+		return $this->unfinished === null && $this->checks === self::RELEASED_AFTER_WRITE
 			? 'an earlier attempt wrote to the database and called release() in the callback, '
 				. 'so the callback may have stopped halfway. '
 				. 'This flag does not make any later call fail. To avoid it, call release() after once()'

@@ -15,11 +15,17 @@ enum Unfinished: int
 	case Failed = -2;
 	case AfterCommit = -3;
 
+	/** It is never stored, because it follows from the ID. Refusing the first call could repeat a payment instead. */
+	case OnlyPrefix = PHP_INT_MIN + 1;
+
+	public const STORED = [self::Released, self::Failed, self::AfterCommit];
+
 	public function cause(): string
 	{
 		$rollBack = 'That call does not roll back the transaction, so the ID was recorded. '
 			. 'Make the call outside of once(), or throw an exception to roll back';
 		return match ($this) {
+			self::OnlyPrefix => 'it is only a prefix, so a value is probably missing, and other work has recorded it',
 			self::Released => "an earlier attempt called release() in the callback. $rollBack",
 			self::Failed => 'an earlier attempt has failed in one of three ways, which its log shows. '
 				. "(1) It called fail() in the callback. $rollBack. "

@@ -1,0 +1,36 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Pdo\Writes\UnfinishedException;
+
+/** An ID whose value is missing runs once, like any other, but its duplicates do not pass for finished work. */
+final class PrefixIdTest extends TestCase
+{
+	private const PREFIXES = ['payment:', 'shop:payment:', 'payment::', 'v2:Payment_Event:', 'payment-', 'orders/', 'pay_'];
+
+	private const COMPLETE = [
+		'payment:7', 'invoice:7:', 'invoice:7::eu', 'backfill-totals', 'evt_aBc_', 'xQzR-', 'day:2027-01-05T10:',
+	];
+
+	public function testOnlyTheDuplicateOfAPrefixThrows(): void
+	{
+		$guard = new FenceGuard(Server::fresh('sqlite')->connect());
+		$refused = [];
+		foreach ([...self::PREFIXES, ...self::COMPLETE] as $id) {
+			$this->assertTrue($guard->once('a', 5, $id, static fn () => null));
+			try {
+				$this->assertFalse($guard->once('a', 5, $id, fn () => $this->fail("$id has run twice")));
+			} catch (UnfinishedException $problem) {
+				$this->assertStringContainsString("\"$id\", and this call has not done its work", $problem->getMessage());
+				$refused[] = $id;
+			}
+		}
+		$this->assertSame(self::PREFIXES, $refused);
+	}
+}
