@@ -8,7 +8,8 @@ use RuntimeException;
 /**
  * The database has rejected this fencing token. Usually a newer holder has recorded a larger one. A token is also
  * rejected without a newer holder if it is older than the cut-off of a clean-up, or if the database has lost the commit
- * that recorded it. Roll back, and acquire the lock again before you retry.
+ * that recorded it. Fenced also throws this if Redis shows that somebody has taken its lock. Roll back, and acquire the
+ * lock again before you retry.
  */
 final class StaleFenceException extends RuntimeException
 {
@@ -25,11 +26,25 @@ final class StaleFenceException extends RuntimeException
 		public readonly int $fence,
 		public readonly int $largest,
 	) {
-		// A resource may hold any bytes, and a message goes to logs and terminals. Its length is limited for the same
-		// reason; the property has all of it.
-		$shown = addcslashes(substr($resource, 0, 100), "\0..\37\"\\\177..\377") . (strlen($resource) > 100 ? '…' : '');
+		$shown = $this->shownResource();
 		parent::__construct("Fence $fence is stale for \"$shown\": the database has recorded fencing token $largest, "
 			. 'so this operation was rejected' . $this->cause());
+	}
+
+	/** @internal For a holder that the database does not know, or a forced release. */
+	public static function ofTakeover(string $resource, int $fence, int $latest): self
+	{
+		$stale = new self($resource, $fence, $latest);
+		$stale->message = "Fence $fence is stale for \"{$stale->shownResource()}\": Redis has issued fencing token $latest, "
+			. 'so this operation was rejected. Somebody else has acquired the lock, or has released it by force';
+		return $stale;
+	}
+
+	private function shownResource(): string
+	{
+		// A resource may hold any bytes, and a message goes to logs and terminals. Its length is limited for the same
+		// reason; the property has all of it.
+		return addcslashes(substr($this->resource, 0, 100), "\0..\37\"\\\177..\377") . (strlen($this->resource) > 100 ? '…' : '');
 	}
 
 	private function cause(): string

@@ -7,9 +7,11 @@ namespace RedisLock\Pdo\Tests;
 use PDO;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\CleanUp;
+use RedisLock\Pdo\Fenced;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Schema;
 use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Tests\Support\Locks;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Tests\Support\Databases;
 
@@ -40,6 +42,26 @@ final class PgBouncerTest extends TestCase
 		$this->assertSame(1, (new CleanUp($pdo))->run());
 		$this->expectException(StaleFenceException::class);
 		$guard->claim('old', $old - 1);
+	}
+
+	public function testFencedKeepsItsPromiseWhenEachTransactionGetsAnotherConnection(): void
+	{
+		$dsn = $this->startPooler(Server::fresh('pgsql')->dsn);
+		[$pdo, $other] = array_map(fn () => new PDO($dsn, options: [PDO::ATTR_EMULATE_PREPARES => true]), [1, 2]);
+		$redis = Locks::server();
+		$fenced = new Fenced($pdo, $redis->client());
+		$add = fn (PDO $pdo) => $pdo->exec('UPDATE writes SET value = value + 1 WHERE id = 1');
+		try {
+			$fenced->run('a', function () use ($redis, $pdo, $other, $add): void {
+				$redis->connect()->must('FLUSHALL');
+				(new Fenced($other, $redis->client()))->run('a', fn () => $add($other));
+				$add($pdo);
+			});
+			$this->fail('The stale holder has committed');
+		} catch (StaleFenceException) {
+			$fenced->each('a', [1, 1, 2, 3], fn (int $id) => $fenced->once("step:$id", fn () => $add($pdo)));
+		}
+		$this->assertSame(4, $pdo->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
 	}
 
 	private function startPooler(string $dsn): string

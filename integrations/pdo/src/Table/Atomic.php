@@ -7,6 +7,7 @@ use Closure;
 use PDO;
 use PDOException;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Dialect\Boundaries;
 use RedisLock\Pdo\NotInTransactionException;
 use Throwable;
 use WeakMap;
@@ -26,12 +27,12 @@ final class Atomic
 	public const STREAMING = 'A statement is still streaming its result on this connection (PDO::ATTR_PREFETCH is 0), '
 		. 'so no transaction can begin. Read its rows and unset the statement first';
 
-	public const ENDED = 'The transaction of once() has ended inside its callback. The callback must not commit it, '
-		. 'roll it back, or swallow database errors';
+	public const ENDED = 'The transaction of once() or run() has ended inside its callback. The callback must not '
+		. 'commit it, roll it back, or swallow database errors';
 
-	private const LEFT_OPEN = 'An earlier once() could not end its transaction, because its callback had left a result '
-		. 'unread. That transaction has now been rolled back, with everything that this connection has written since. '
-		. 'Call closeCursor() in a finally block of the callback';
+	private const LEFT_OPEN = 'An earlier once() or run() could not end its transaction, because its callback had left '
+		. 'a result unread. That transaction has now been rolled back, with everything that this connection has written '
+		. 'since. Call closeCursor() in a finally block of the callback';
 
 	/** The errors with which PostgreSQL refuses to release a savepoint. */
 	private const NO_SAVEPOINT = ['3B001', '25P01', '25P02'];
@@ -42,37 +43,75 @@ final class Atomic
 	/** @var array<int, true> the numbers of the savepoints that this process has open */
 	private static array $savepoints = [];
 
-	/** @var WeakMap<PDO, string>|null the savepoint in each transaction of ours that MySQL has not rolled back */
+	/** @var WeakMap<PDO, list<string>>|null what ends each transaction of ours that MySQL has not rolled back */
 	private static ?WeakMap $leftOpen = null;
 
 	/** @param Closure(): bool $work */
 	public static function run(RawConnection $raw, Closure $work): bool
 	{
 		self::endLeftOpen($raw);
+		return $raw->inTransaction()
+			? self::withSavepoint(static fn (string $savepoint): bool => self::inSavepoint($raw, $savepoint, $work))
+			: self::runInOwn($raw, $raw->dialect->boundaries(), $raw->send(...), $work);
+	}
+
+	/**
+	 * Call this outside a transaction.
+	 *
+	 * @template T
+	 * @param Closure(list<string>): mixed $begin sends the statements that begin the transaction
+	 * @param Closure(): T $work
+	 * @return T
+	 */
+	public static function runInOwn(RawConnection $raw, Boundaries $boundaries, Closure $begin, Closure $work): mixed
+	{
+		return self::withSavepoint(static fn (string $savepoint): mixed => SqliteTransaction::announce(
+			$raw,
+			static fn (): mixed => self::inTransaction($raw, $savepoint, $boundaries, $begin, $work),
+		));
+	}
+
+	/**
+	 * @template T
+	 * @param Closure(string): T $work receives the statement that sets its savepoint
+	 * @return T
+	 */
+	private static function withSavepoint(Closure $work): mixed
+	{
 		// Reuse the names, because the database's query statistics keep an entry for each of them.
 		$number = 1;
 		while (isset(self::$savepoints[$number])) {
 			$number++;
 		}
 		self::$savepoints[$number] = true;
-		$savepoint = "SAVEPOINT redislock_$number";
 		try {
-			return $raw->inTransaction()
-				? self::inSavepoint($raw, $savepoint, $work)
-				: SqliteTransaction::announce($raw, static fn (): bool => self::inTransaction($raw, $savepoint, $work));
+			return $work("SAVEPOINT redislock_$number");
 		} finally {
 			unset(self::$savepoints[$number]);
 		}
 	}
 
-	/** @param Closure(): bool $work */
-	private static function inTransaction(RawConnection $raw, string $savepoint, Closure $work): bool
-	{
-		$rollBack = static fn () => $raw->sendIfPossible([$raw->dialect::ROLLBACK]);
+	/**
+	 * @template T
+	 * @param Closure(): T $work
+	 * @return T
+	 */
+	private static function inTransaction(
+		RawConnection $raw,
+		string $savepoint,
+		Boundaries $boundaries,
+		Closure $begin,
+		Closure $work,
+	): mixed {
+		$rollBack = static function () use ($raw, $boundaries): void {
+			foreach ($boundaries->rollback as $statement) {
+				$raw->sendIfPossible([$statement]);
+			}
+		};
 		try {
-			$raw->send([$raw->dialect::BEGIN, $savepoint]);
+			$begin([...$boundaries->begin, $savepoint]);
 			$result = OnExit::guard($work, $rollBack);
-			self::end($raw, ["RELEASE $savepoint", $raw->dialect::COMMIT]);
+			self::end($raw, ["RELEASE $savepoint", ...$boundaries->commit]);
 			return $result;
 		} catch (Throwable $problem) {
 			$rollBack();
@@ -82,7 +121,7 @@ final class Atomic
 				$rollBack();
 				// That fails too while a result is unread, so let the next call look for the transaction.
 				self::$leftOpen ??= new WeakMap();
-				self::$leftOpen[$raw->pdo()] = $savepoint;
+				self::$leftOpen[$raw->pdo()] = ["RELEASE $savepoint", ...$boundaries->rollback];
 			}
 			throw $problem;
 		}
@@ -94,13 +133,13 @@ final class Atomic
 	 */
 	public static function endLeftOpen(RawConnection $raw): void
 	{
-		$savepoint = self::$leftOpen[$raw->pdo()] ?? null;
-		if ($savepoint === null) {
+		$statements = self::$leftOpen[$raw->pdo()] ?? null;
+		if ($statements === null) {
 			return;
 		}
 		try {
 			// This stops at the RELEASE if that transaction has ended. @: with PDO::ERRMODE_WARNING it would warn.
-			@$raw->send(["RELEASE $savepoint", $raw->dialect::ROLLBACK]);
+			@$raw->send($statements);
 		} catch (PDOException $problem) {
 			if (!self::lacksSavepoint($problem)) {
 				throw $problem;

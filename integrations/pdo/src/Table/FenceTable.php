@@ -77,8 +77,9 @@ final class FenceTable
 	 *
 	 * @param array<Claim> $claims
 	 * @param bool $thenBegin as for Dialect::aroundClaim()
+	 * @param list<string> $then statements that follow, in the same message unless a replica must catch up first
 	 */
-	public function claim(array $claims, bool $thenBegin): void
+	public function claim(array $claims, bool $thenBegin, array $then = []): void
 	{
 		$this->raw->forgetRole();
 		$this->raw->route();
@@ -97,7 +98,7 @@ final class FenceTable
 		}
 		for ($attempt = 1;; $attempt++) {
 			try {
-				$this->raw->send([...$statements, ...$end]);
+				$this->raw->send([...$statements, ...$end, ...($this->raw->hasReplica() ? [] : $then)]);
 				break;
 			} catch (Throwable $problem) {
 				$this->raw->rollBack(isOurs: true);
@@ -112,6 +113,9 @@ final class FenceTable
 		foreach ($claims as $claim) {
 			$claim->storedIn[$this->place()] = true;
 			$this->raw->awaitReplica($claim->resource, $claim->fence);
+		}
+		if ($this->raw->hasReplica()) {
+			$this->raw->send($then);
 		}
 	}
 
@@ -299,7 +303,7 @@ final class FenceTable
 		if ($place === null) {
 			return null;
 		}
-		$checks = [...$this->counts($claims), ...$this->checksWithRights($claims)];
+		$checks = $this->checksOfCommit($claims);
 		if ($script->maySwitchSchema()) {
 			$checks = $this->dialect->inCurrentSchema($this->raw->pdo(), $checks);
 		}
@@ -341,6 +345,18 @@ final class FenceTable
 			return SqliteTransaction::announce($this->raw, $work);
 		}
 		return $this->writeAndCheck($claims, $write, $checksFirst);
+	}
+
+	/**
+	 * Returns the statements that check the claims in a transaction which somebody else commits. After a failure, roll
+	 * back and ask refusalOr().
+	 *
+	 * @param array<Claim> $claims
+	 * @return list<string>
+	 */
+	public function checksOfCommit(array $claims): array
+	{
+		return [...$this->counts($claims), ...$this->checksWithRights($claims)];
 	}
 
 	/** Whether a check fails with such an error after a successor's claim. */

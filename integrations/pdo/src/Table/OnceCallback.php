@@ -36,8 +36,8 @@ final class OnceCallback
 	{
 		if (self::hasWorkLeft($result)) {
 			throw new LogicException(
-				'The once() callback uses yield or returns a generator, whose code would never run. The ID has not '
-					. 'been recorded. Iterate over the generator inside the callback',
+				'The callback uses yield or returns a generator, whose code would never run. No once() ID has been '
+					. 'recorded for it. Iterate over the generator inside the callback',
 			);
 		}
 		return $result;

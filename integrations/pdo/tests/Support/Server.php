@@ -51,6 +51,12 @@ final class Server
 		return $pdo;
 	}
 
+	/** The constant of that name, which PHP 8.4 has moved. */
+	public static function mySqlAttribute(string $name): int
+	{
+		return constant((PHP_VERSION_ID >= 80400 ? 'Pdo\Mysql::ATTR_' : 'PDO::MYSQL_ATTR_') . $name);
+	}
+
 	/** @return array<string, array{string}> for a data provider */
 	public static function all(): array
 	{

@@ -1,0 +1,31 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use RedisLock\Pdo\Table\IdRow;
+use RedisLock\Pdo\Table\OnceCallback;
+use RedisLock\Pdo\Table\RawConnection;
+
+/**
+ * once() on a PDO object whose statements we cannot see.
+ *
+ * @internal
+ */
+final class PlainOnce
+{
+	/** Records the ID and runs the callback in the open transaction. Returns false if the ID was already recorded. */
+	public static function run(RawConnection $raw, IdRow $row, callable $callback): bool
+	{
+		if ($row->insert($raw)) {
+			OnceCallback::refuseGenerator($callback());
+			return true;
+		}
+		$flag = $row->readMark($raw);
+		if ($flag !== null) {
+			throw UnfinishedException::of($row->id, $flag->cause());
+		}
+		return false;
+	}
+}

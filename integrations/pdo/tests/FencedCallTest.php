@@ -1,0 +1,192 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use DomainException;
+use LogicException;
+use PHPUnit\Framework\Attributes\DataProviderExternal;
+use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\FailureException;
+use RedisLock\NotAcquiredException;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Fenced;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
+use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Pdo\Writes\UnfinishedException;
+use ValueError;
+
+/** Fenced with and without a rival. */
+final class FencedCallTest extends FencedCallTestCase
+{
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testItCommitsOnReturnAndRollsBackOnAnException(string $driver): void
+	{
+		$this->open($driver);
+		$this->assertSame(5, $this->fenced->run('a', function (): int {
+			$this->assertTrue($this->redis->client()->inspect('a')['held']);
+			$value = $this->add(5);
+			$this->assertSame(0, $this->stored());
+			return $value;
+		}));
+		$this->assertThrows(DomainException::class, 'no', fn () => $this->fenced->run('a', function (): void {
+			$this->add();
+			throw new DomainException('no');
+		}));
+		$this->assertUsableWith(5);
+	}
+
+	#[TestWith(['pgsql', 'a'])]
+	#[TestWith(['pgsql', '7'])]
+	#[TestWith(['mysql', 'a'])]
+	#[TestWith(['mysql', '7'])]
+	public function testARivalWithAnyOfTheLocksIsNeitherBlockedNorOverwritten(string $driver, string $name): void
+	{
+		$this->open($driver);
+		$work = fn () => $this->add(between: fn () => $this->takeOver($name));
+		$this->assertThrows(StaleFenceException::class, "\"$name\"", fn () => $this->fenced->run(['a', '7'], $work));
+		$this->assertUsableWith(100);
+	}
+
+	#[TestWith(['pgsql'])]
+	#[TestWith(['mysql'])]
+	public function testItAndFenceGuardRejectEachOther(string $driver): void
+	{
+		$this->open($driver);
+		$guard = new FenceGuard($this->server->connect());
+		$lock = $this->redis->client()->lock('a');
+		$old = $lock->acquire();
+		$guard->claim('a', $old);
+		$this->takeOver();
+		$this->assertThrows(StaleFenceException::class, 'stale', fn () => $guard->claim('a', $old));
+
+		$rival = function () use ($guard): void {
+			$this->redis->connect()->must('FLUSHALL');
+			$this->redis->client()->lock('a')->synchronized(fn (int $fence) => $guard->claim('a', $fence));
+		};
+		$work = fn () => $this->add(between: $rival);
+		$this->assertThrows(StaleFenceException::class, 'stale', fn () => $this->fenced->run('a', $work));
+		$this->assertUsableWith(100);
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testALossWithoutARivalChangesNothing(string $driver): void
+	{
+		$this->open($driver, ttl: 1.0, renewFor: 0.0);
+		foreach ([$this->awaitExpiry(...), $this->redis->restart(...), $this->redis->kill(...)] as $index => $loss) {
+			$this->assertSame($index + 1, $this->fenced->run('a', fn () => $this->add(between: $loss)));
+		}
+		$this->assertSame(3, $this->stored());
+		$never = fn () => $this->fail('The callback ran without a lock');
+		$this->assertThrows(FailureException::class, '', fn () => $this->fenced->run('a', $never, wait: 0.0));
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testARivalThatRecordsNoFencingTokenIsFoundInRedis(string $driver): void
+	{
+		$this->open($driver, ttl: 1.0, renewFor: 0.0);
+		$work = fn () => $this->add(between: function (): void {
+			$this->awaitExpiry();
+			$this->redis->client()->lock('a')->synchronized(fn () => null);
+		});
+		$this->assertThrows(StaleFenceException::class, 'Redis has issued', fn () => $this->fenced->run('a', $work));
+		$this->assertUsableWith(0);
+	}
+
+	/** The extension's thread renews it, and on the polyfill each() does. */
+	public function testTheLockOutlastsItsTtl(): void
+	{
+		$this->open('sqlite', ttl: 2.0);
+		$steps = function () {
+			for ($end = microtime(true) + 2.5; microtime(true) < $end; usleep(20_000)) {
+				yield $this->redis->client()->inspect('a')['held'];
+			}
+		};
+		$this->fenced->each('a', $steps(), fn (bool $isHeld) => $this->assertTrue($isHeld));
+		$this->assertUsableWith(0);
+	}
+
+	#[TestWith(['pgsql'])]
+	#[TestWith(['mysql'])]
+	public function testEachKeepsTheStepsBeforeATakeover(string $driver): void
+	{
+		$this->open($driver);
+		$keys = [];
+		$step = function (int $amount, string $key) use (&$keys): void {
+			$keys[] = $key;
+			$this->add($amount, between: $key === 'z' ? $this->takeOver(...) : null);
+		};
+		$import = fn () => $this->fenced->each('a', ['x' => 1, 'y' => 2, 'z' => 4, 'never' => 8], $step);
+		$this->assertThrows(StaleFenceException::class, 'stale', $import);
+		$this->assertSame(['x', 'y', 'z'], $keys);
+		$this->assertUsableWith(103);
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testAGeneratorOfItemsReadsAndWritesInsideTheTransactions(string $driver): void
+	{
+		$this->open($driver);
+		$this->fenced->each('a', [], fn () => $this->fail('There is no item'));
+		$items = function () {
+			foreach ([1, 2] as $item) {
+				yield $item;
+				$this->add(10);
+			}
+			throw new DomainException('broken file');
+		};
+		$import = fn () => $this->fenced->each('a', $items(), fn (int $amount) => $this->add($amount));
+		$this->assertThrows(DomainException::class, 'broken file', $import);
+		$this->assertUsableWith(11);
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testOnceSharesItsIdsAndCommitsWithTheCall(string $driver): void
+	{
+		$this->open($driver);
+		$once = fn (string $id) => $this->fenced->once($id, $this->add(...));
+		$this->assertThrows(DomainException::class, '', fn () => $this->fenced->run('a', function () use ($once): void {
+			$once('id');
+			throw new DomainException();
+		}));
+		$this->assertSame([true, false], $this->fenced->run('a', fn () => [$once('id'), $once('id')]));
+		$this->assertFalse($this->fenced->run('b', fn () => $once('id')));
+		$this->assertFalse((new FenceGuard($this->pdo))->once('c', 5, 'id', $this->add(...)));
+
+		$this->assertTrue($this->fenced->run('a', fn () => $once('payment:')));
+		$duplicate = fn () => $this->fenced->run('a', fn () => $once('payment:'));
+		$this->assertThrows(UnfinishedException::class, 'only a prefix', $duplicate);
+		$this->assertUsableWith(2);
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testMisuseIsRefusedBeforeAnythingIsStored(string $driver): void
+	{
+		$this->open($driver);
+		$never = fn () => $this->fail('The callback has run');
+		$run = fn (string|array $names, callable $callback) => fn () => $this->fenced->run($names, $callback, 0.0);
+		$this->assertThrows(ValueError::class, '', $run('', $never));
+		$this->assertThrows(ValueError::class, '', $run([], $never));
+		$this->assertThrows(LogicException::class, 'generator', $run('a', fn () => yield $this->add()));
+		$this->assertThrows(CannotFenceException::class, 'inside', fn () => $this->fenced->once('id', $never));
+		$this->assertThrows(CannotFenceException::class, 'one call', $run('a', $run('b', $never)));
+		$this->pdo->beginTransaction();
+		$this->assertThrows(CannotFenceException::class, 'outside', $run('a', $never));
+		$this->assertTrue($this->pdo->rollBack());
+		$this->redis->client()->lock('a')->synchronized(
+			fn () => $this->assertThrows(NotAcquiredException::class, '', $run('a', $never)),
+		);
+		$without = new Fenced($this->pdo, $this->redis->client(), table: 'missing');
+		$this->assertThrows(CannotFenceException::class, 'Schema::create()', fn () => $without->run('a', $never));
+		$this->assertUsableWith(0);
+	}
+
+	private function awaitExpiry(): void
+	{
+		while ($this->redis->client()->inspect('a')['held']) {
+			usleep(20_000);
+		}
+	}
+}
