@@ -4,11 +4,13 @@
 -- ARGV  on a quorum: 1 run_id of this server
 --       last, optional: "details". An eighth value then has for each holder: the length of its record, a space, the record
 -- Answers {1, token, what is left of the lease in ms or -1, last fence or "", 1 if somebody waits, milliseconds}; or
--- {0, "", 0, ...} if nobody holds the lock. The last value says for how long this node sits out. A reservation for a
--- waiter is no holder. If permits are in use, the token is empty, and one more value has for each holder: what is left of
--- its lease in ms, its permits, the length of its token, the token.
+-- {0, "", 0, ...} if nobody holds the lock. The last value says for how long a quorum node sits out. Elsewhere, and with
+-- "details", it is the fence at which force_release has last broken permits, or 0. A reservation for a waiter is no
+-- holder. If permits are in use, the token is empty, and one more value has for each holder: what is left of its lease in
+-- ms, its permits, the length of its token, the token.
 --include lib/version.lua
 --include lib/clock.lua
+--include lib/helper_key.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
 --include lib/require_master.lua
@@ -56,23 +58,25 @@ if type(fence) ~= 'string' or #fence > 16 then
 	fence = ''
 end
 local waiters = redis.call('EXISTS', KEYS[3])
-local sits_out = 0
+local sixth = 0
 if ARGV[1] then
 	local time, problem = node_time()
 	if not time then
 		return problem
 	end
 	local ready, left = node_ready(KEYS[4], ARGV[1], time)
-	sits_out = ready and 0 or left
+	sixth = ready and 0 or left
+elseif records then
+	sixth = tonumber(string.match(try('GET', helper_key('details')) or '', '^broken (%d+)$') or 0)
 end
 if not holder or string.sub(holder, 1, 8) == 'handoff:' then
-	return {0, '', 0, fence, waiters, sits_out}
+	return {0, '', 0, fence, waiters, sixth}
 end
 if KEYS[4] and not ARGV[1] and string.sub(holder, 1, 7) == 'shared:' then
 	local holders = list_holders(KEYS[4])
-	return {holders ~= '' and 1 or 0, '', redis.call('PTTL', KEYS[1]), fence, waiters, sits_out, holders,
+	return {holders ~= '' and 1 or 0, '', redis.call('PTTL', KEYS[1]), fence, waiters, sixth, holders,
 		records and table.concat(records) or nil}
 end
 add_record(holder, 0, fence)
-return {1, holder, redis.call('PTTL', KEYS[1]), fence, waiters, sits_out,
+return {1, holder, redis.call('PTTL', KEYS[1]), fence, waiters, sixth,
 	records and '' or nil, records and records[1] or nil}

@@ -93,6 +93,7 @@ final class Client implements LockProvider
 			'fence' => preg_match('~^[1-9]\d{0,15}$~', $fence) === 1 && $fence <= 9007199254740991 ? (int) $fence : null,
 			'waiters' => $waiters === 1,
 			...($details ? Details::describe($token, $holders === [] ? $records[0] ?? '' : '') : []),
+			...(($answer[5] ?? 0) > 0 ? ['broken' => $answer[5]] : []),
 		] + ($holders === [] ? [] : ['holders' => $holders]);
 	}
 

@@ -23,6 +23,8 @@ typedef struct rl_inspection {
 	rl_buffer holders;
 	/* With keys.has_details, for each holder: the length of its record, a space, the record. */
 	rl_buffer details;
+	/* With keys.has_details: a forced release has broken the permits whose fences are smaller. 0: there was none. */
+	int64_t broken;
 } rl_inspection;
 
 static inline void rl_inspection_free(rl_inspection *inspection)

@@ -91,7 +91,12 @@ foreach (['DEL' => fn (string $name) => $redis->must('DEL', lock_key($name)), 'f
 	$lock->acquire();
 	$take("taken by $what");
 	$proxy->onReply('release', 'cut');
-	same(true, $lock->release(), "$what, and the answer is lost: true");
+	if ($what === 'DEL') {
+		same(true, $lock->release(), "$what, and the answer is lost: true");
+	} else {
+		// A forced release uses up a token, so it looks like a successor.
+		throws(RedisLock\UncertainException::class, fn () => $lock->release(), "$what, and the answer is lost", 'release');
+	}
 	$lock->acquire();
 	$take("taken by $what");
 	same(false, $lock->release(), "$what, and no answer is lost: false");

@@ -8,6 +8,7 @@ use Closure;
 use RedisLock;
 use RedisLock\ConnectionException;
 use RedisLock\FailureException;
+use RedisLock\LostException;
 use RedisLock\MutexFactory;
 use RedisLock\ServerException;
 use ValueError;
@@ -169,6 +170,7 @@ final class Retry
 		try {
 			$lock = $this->call(static fn (): array => $client->inspect($name));
 			if ($lock['token'] !== null) {
+				$this->call(static fn () => self::useUpFence($client, $name, $lock));
 				$this->releaseToken($client, $name, $lock['token']);
 				return;
 			}
@@ -179,6 +181,25 @@ final class Retry
 			// The key holds something that is no owner token.
 		}
 		$client->forceRelease($name);
+	}
+
+	/**
+	 * Call it before breaking an exclusive lock by its owner token. A job would otherwise take that release for lost
+	 * data, and acquire its lock again.
+	 *
+	 * @param array{token: ?string, fence: ?int} $state the result of inspect()
+	 */
+	public static function useUpFence(MutexFactory $client, string $name, #[\SensitiveParameter] array $state): void
+	{
+		$lock = $client->lock($name, autoRelease: false);
+		try {
+			// Another library's lock has no fence, and needs none.
+			if ($state['token'] !== null && $state['fence'] !== null) {
+				$lock->attach($state['token']);
+			}
+		} catch (LostException | ServerException) {
+			// The lock is about to expire, or Redis refuses to write. The release may still work.
+		}
 	}
 
 	private static function now(): float
