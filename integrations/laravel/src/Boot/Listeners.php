@@ -34,6 +34,7 @@ use RedisLock\Laravel\Cache\AnyStore;
 use RedisLock\Laravel\Cache\Fences;
 use RedisLock\Laravel\Cache\LiveLocks;
 use RedisLock\Laravel\Cache\TaskLease;
+use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Checkpoint\Transactions;
 use RedisLock\Laravel\Console\ClearingQueueManager;
 use RedisLock\Laravel\Once\AfterCommit;
@@ -156,6 +157,7 @@ final class Listeners
 				return;
 			}
 			// The worker kills itself next, by a signal that leaves no time for anything else.
+			Checkpoints::beforeKill();
 			Fences::releaseAll();
 			app(LiveLocks::class)->releaseAll();
 			// The alarm has gone off, so it does not limit the listeners that follow.

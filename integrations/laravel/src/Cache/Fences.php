@@ -197,6 +197,13 @@ final class Fences
 		return $known instanceof Claim ? $known : self::$claims[$lock] = new Claim($name, (int) $lock->fence(), $known);
 	}
 
+	/** The fencing token with which the job began. A lock that was acquired again after a loss has a later one. */
+	public static function token(Mutex|LocalFence $lock): int
+	{
+		$claim = self::$claims[$lock] ?? null;
+		return $claim instanceof Claim ? $claim->fence : (int) $lock->fence();
+	}
+
 	/** The job of this process that has the lock. Permits do not count, because they block no Cache::lock(). */
 	public static function holder(string $name): ?object
 	{

@@ -7,13 +7,14 @@ use Closure;
 use Illuminate\Database\Connection;
 use Illuminate\Queue\Events\JobQueued;
 use Illuminate\Queue\TimeoutExceededException;
+use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\LostException;
 use Throwable;
 
 /**
- * Stops one running job at a checkpoint once its lock is lost.
+ * Stops one running job at a checkpoint once its lock is lost, unless it may go on.
  *
  * @internal
  */
@@ -27,6 +28,8 @@ final class Checkpoints
 
 	private bool $interruptionHandled = false;
 
+	private bool $mayBeInterrupted = false;
+
 	private float $loginAt;
 
 	/**
@@ -39,6 +42,7 @@ final class Checkpoints
 		private readonly float $loginEvery,
 		private readonly array $levels,
 		private readonly Closure $isSettled,
+		private readonly ?Reacquisition $reacquisition,
 	) {
 		$this->loginAt = hrtime(true) / 1e9 + $loginEvery;
 	}
@@ -56,11 +60,19 @@ final class Checkpoints
 				// queue's own writes.
 				continue;
 			}
-			if ($job->isLost()) {
-				$job->stopIfSafe();
-			} else {
+			if (!$job->isLost()) {
 				$job->refreshLogin();
+			} elseif (!$job->reacquisition?->mayGoOn($job->mayBeInterrupted)) {
+				$job->stopIfSafe();
 			}
+		}
+	}
+
+	/** Keeps the running jobs from acquiring their locks again, because the worker is about to kill itself. */
+	public static function beforeKill(): void
+	{
+		foreach (self::$active as $job) {
+			$job->reacquisition?->end();
 		}
 	}
 
@@ -110,8 +122,14 @@ final class Checkpoints
 	public function guard(Closure $job, float $grace): void
 	{
 		self::$active[spl_object_id($this)] = $this;
+		$this->mayBeInterrupted = $grace < INF;
 		try {
-			$this->lock->guard($job, $grace);
+			// The lock may already be lost, and guard() would then not even start a job that has no rival.
+			if ($this->isLost() && $this->reacquisition?->mayGoOn($this->mayBeInterrupted) && $this->isLost()) {
+				$job();
+			} else {
+				$this->lock->guard($job, $grace);
+			}
 		} finally {
 			unset(self::$active[spl_object_id($this)]);
 			Transactions::afterJob();
@@ -145,6 +163,7 @@ final class Checkpoints
 			$this->lock->checkpoint(inDestructor: true);
 		} catch (LostException $lost) {
 			$this->thrown ??= $lost;
+			$this->reacquisition?->end();
 			$point->discardPipelines();
 			Transactions::markRollbackOnly($this->levels, $lost);
 			throw $lost;

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Locking;
 
+use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\FailureException;
 use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
@@ -26,10 +27,14 @@ final class Confirmation
 	/** @var WeakMap<Mutex, float>|null */
 	private static ?WeakMap $pausedUntil = null;
 
-	/** After a loss, it is a checkpoint. That spares catch blocks, which may still add a line to their own log. */
-	public static function of(Mutex|LocalFence $lock): bool
+	/**
+	 * After a loss, it is a checkpoint. That spares catch blocks, which may still add a line to their own log.
+	 *
+	 * @return bool whether the work may go on
+	 */
+	public static function of(Mutex|LocalFence $lock, ?Reacquisition $reacquisition): bool
 	{
-		if (self::isHeld($lock)) {
+		if (self::isHeld($lock) || $reacquisition?->mayGoOn()) {
 			return true;
 		}
 		Checkpoints::reach();

@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Locking;
 
 use Closure;
+use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\Common\Support\Printable;
 use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Cache\LocalFence;
@@ -39,15 +40,16 @@ final class GuardedRun
 	/**
 	 * @param float $grace seconds in which to reach a checkpoint after a loss; INF: never interrupt
 	 * @param float $loginEvery as for Checkpoints
+	 * @param Reacquisition|null $reacquisition null: any loss stops the work
 	 */
-	public function run(Closure $code, float $grace, float $loginEvery): mixed
+	public function run(Closure $code, float $grace, float $loginEvery, ?Reacquisition $reacquisition = null): mixed
 	{
 		if ($this->lock instanceof LocalFence) {
 			return $code();
 		}
 		Hooks::beforeJob();
 		$levels = DatabaseConnections::transactionLevels();
-		$checkpoints = new Checkpoints($this->lock, $loginEvery, $levels, $this->work->isSettled(...));
+		$checkpoints = new Checkpoints($this->lock, $loginEvery, $levels, $this->work->isSettled(...), $reacquisition);
 		$returned = [];
 		$lost = null;
 		$call = static function () use ($code, &$returned): void {

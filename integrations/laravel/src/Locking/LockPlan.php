@@ -75,7 +75,8 @@ final class LockPlan
 		return isset($this->settings['login']) && $this->renews ? min($this->lease, 60) : INF;
 	}
 
-	private function renewal(): float
+	/** For how many seconds the work may keep its lock. */
+	public function renewal(): float
 	{
 		if (!$this->limit->isOpen) {
 			return $this->limit->renewal($this->lease);

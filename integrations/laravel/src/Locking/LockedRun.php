@@ -6,6 +6,8 @@ namespace RedisLock\Laravel\Locking;
 
 use Closure;
 use Illuminate\Support\Facades\Config;
+use RedisLock\Common\Retry\Reacquisition;
+use RedisLock\Common\Support\Printable;
 use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Cache\Fences;
 use RedisLock\Laravel\Cache\LocalFence;
@@ -21,9 +23,11 @@ use RedisLock\Laravel\Support\Reporter;
 use RedisLock\Laravel\Writes\DefaultFence;
 use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\Laravel\Writes\OldSnapshot;
+use RedisLock\Laravel\Writes\SideSession;
 use RedisLock\Laravel\Writes\TableAccess;
 use RedisLock\Laravel\Writes\UnfencedWrites;
 use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Writes\SuccessorCheck;
 
 /**
  * Acquires a lock, runs work under its fence, and releases it. Jobs, run() and routes all do that through this class.
@@ -58,6 +62,9 @@ final class LockedRun
 
 	/** In seconds of the monotonic clock. Null while the lock is not ours. */
 	private ?float $acquiredAt = null;
+
+	/** Null unless the lock was acquired in Redis. */
+	private ?Reacquisition $reacquisition = null;
 
 	/**
 	 * @param string $label names the holder in Redis
@@ -106,6 +113,7 @@ final class LockedRun
 			: $this->store->retry()->acquire(static fn (float $wait): ?int => $lock->acquire($wait), $wait);
 		if ($fence !== null) {
 			$this->acquiredAt = hrtime(true) / 1e9;
+			$this->prepareForLoss();
 		}
 		return $fence;
 	}
@@ -118,7 +126,7 @@ final class LockedRun
 	 */
 	public function fence(Closure $code, bool $checksTable): mixed
 	{
-		$run = fn (): mixed => $this->guarded->run($code, $this->grace, $this->plan->loginEvery());
+		$run = fn (): mixed => $this->guarded->run($code, $this->grace, $this->plan->loginEvery(), $this->reacquisition);
 		if ($this->terms->limit === null) {
 			$run = static fn (): mixed => OldSnapshot::avoid($run);
 		}
@@ -127,7 +135,9 @@ final class LockedRun
 		}
 		$claim = $this->claim = Fences::claim($this->lock, $this->terms->name);
 		$run = static fn (): mixed => StaleSaves::refuseIn($run);
-		$run = fn (): mixed => UnfencedWrites::under($claim, fn (): bool => Confirmation::of($this->lock), $run);
+		$this->reacquisition?->relyOn(new SuccessorCheck($claim, $this->connections, SideSession::open(...)));
+		$confirm = fn (): bool => Confirmation::of($this->lock, $this->reacquisition);
+		$run = static fn (): mixed => UnfencedWrites::under($claim, $confirm, $run);
 		if ($this->terms->fencesByDefault()) {
 			DefaultFence::add($claim);
 		}
@@ -149,6 +159,8 @@ final class LockedRun
 	/** @param float $minHold as for GuardedMutex::release() */
 	public function release(float $minHold): void
 	{
+		$this->reacquisition?->end();
+		$minHold = $this->reacquisition?->minHold($minHold) ?? $minHold;
 		try {
 			if ($this->acquiredAt !== null) {
 				$this->giveBack(hrtime(true) / 1e9 - $this->acquiredAt, $minHold);
@@ -156,6 +168,23 @@ final class LockedRun
 		} finally {
 			Fences::remove($this->work->holder(), $this->terms->name);
 		}
+	}
+
+	private function prepareForLoss(): void
+	{
+		if ($this->store === null || !$this->lock instanceof GuardedMutex) {
+			return;
+		}
+		$name = $this->terms->name;
+		$kind = $this->work->kind;
+		// The claim keeps the first fencing token, also for work without fenced writes.
+		Fences::claim($this->lock, $name);
+		$isSemaphore = $this->terms->limit !== null;
+		[$client, $key] = $isSemaphore ? $this->store->locate("$name:semaphore", false) : [$this->store->client(), $name];
+		$report = static fn () => Reporter::warn(
+			Printable::text("The lock \"$name\" was lost, but nobody else had taken it. The $kind has acquired it again"),
+		);
+		$this->reacquisition = new Reacquisition($this->lock, $client, $key, $this->plan->renewal(), $report, $isSemaphore);
 	}
 
 	private function giveBack(float $worked, float $minHold): void

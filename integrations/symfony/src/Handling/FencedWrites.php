@@ -11,6 +11,7 @@ use PDO;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Pdo\Writes\SuccessorCheck;
 use RedisLock\Symfony\Config\IgnoredLockException;
 use RedisLock\Symfony\Config\Prefix;
 use RedisLock\Symfony\Messenger\SkipEntityReloadStamp;
@@ -22,6 +23,7 @@ use RedisLock\Symfony\Support\Connections;
 use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Symfony\Writes\DbalFence;
 use RedisLock\Symfony\Writes\OldSnapshotException;
+use RedisLock\Symfony\Writes\SideSession;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Handler\BatchHandlerInterface;
@@ -73,6 +75,12 @@ final class FencedWrites
 	public function claim(string $name, int $fence): Claim
 	{
 		return new Claim($name, $fence, $this->prefix->get());
+	}
+
+	public function successorCheck(Claim $claim): SuccessorCheck
+	{
+		$connect = fn (string $name): array => SideSession::open($this->databases->connection($name), $name);
+		return new SuccessorCheck($claim, $this->databases->names, $connect);
 	}
 
 	public function open(Claim $claim): Scope

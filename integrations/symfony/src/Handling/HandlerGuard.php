@@ -40,6 +40,9 @@ final class HandlerGuard
 	public function run(HeldLock $held, Envelope $envelope, StackInterface $stack): Envelope
 	{
 		$grace = $this->graceFor($envelope);
+		if ($grace < INF) {
+			$held->lock->expectInterruption();
+		}
 		$levels = $this->connections->transactionLevels();
 		$handled = null;
 		$problem = null;
@@ -47,14 +50,22 @@ final class HandlerGuard
 			$handled = $stack->next()->handle($envelope, $stack);
 		};
 		try {
-			$held->mutex->assertHeld();
-			$held->mutex->guard($handler, $grace);
+			if (!$held->lock->mayGoOn()) {
+				$held->mutex->assertHeld();
+			}
+			if ($held->mutex->isHeld()) {
+				$held->mutex->guard($handler, $grace);
+			} else {
+				$handler();
+			}
 		} catch (Throwable $problem) {
 			// Rethrown below, after the clean-up.
 		}
 
 		$stopped = $held->lock->timesStopped() > 0;
-		$lost = $stopped || !$held->mutex->isHeld() || self::isLoss($problem);
+		// After a handler that has returned, the exception is guard()'s own, which does not know of rivals.
+		$lost = $stopped || ($handled === null && self::isLoss($problem))
+			|| (!$held->mutex->isHeld() && !$held->lock->mayGoOn());
 		if ($stopped || ($handled === null && ($lost || self::isRefusal($problem)))) {
 			$this->connections->markStale();
 		}

@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Handling;
 
+use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\GuardedMutex;
 use RedisLock\LockProvider;
 use RedisLock\Symfony\Config\Timeouts;
@@ -32,6 +33,9 @@ final class HeldLock
 	/** Releaser has released it, or kept it for the retry. */
 	public bool $isEnded = false;
 
+	/** The first fencing token. A mutex that was acquired again after a loss has a later one. */
+	public readonly int $fence;
+
 	private readonly int $since;
 	private bool $finished = false;
 
@@ -40,9 +44,11 @@ final class HeldLock
 		public readonly MessageLock $lock,
 		public readonly GuardedMutex $mutex,
 		public readonly float $ttl,
+		public readonly Reacquisition $reacquisition,
 		private readonly ?LockProvider $client = null,
 		private readonly float $minHoldAfterSuccess = 0.0,
 	) {
+		$this->fence = (int) $mutex->fence();
 		$this->since = hrtime(true);
 	}
 
@@ -61,7 +67,7 @@ final class HeldLock
 	public function release(bool $confirm = true): bool
 	{
 		$release = fn (): bool => $this->minHold > 0.0
-			? $this->mutex->release(minHold: $this->minHold)
+			? $this->mutex->release(minHold: $this->reacquisition->minHold($this->minHold))
 			: $this->mutex->release($confirm);
 		$isHeld = $this->mutex->isHeld(...);
 		return $this->client === null

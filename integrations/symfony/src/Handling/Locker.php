@@ -7,6 +7,7 @@ namespace RedisLock\Symfony\Handling;
 use Closure;
 use LogicException;
 use Psr\Log\LoggerInterface;
+use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Uninterrupted;
@@ -245,7 +246,10 @@ final class Locker
 		$dispatch->isBorrowed = $lender !== null;
 		$this->checkpoints->add($held->lock);
 		if ($required->fenceWrites) {
-			$dispatch->claim ??= $lender->claim ?? $this->writes->claim($required->name, (int) $held->mutex->fence());
+			$dispatch->claim ??= $lender->claim ?? $this->writes->claim($required->name, $held->fence);
+			if ($lender === null) {
+				$held->reacquisition->relyOn($this->writes->successorCheck($dispatch->claim));
+			}
 			$dispatch->scope = $dispatch->mayLockLate ? $this->writes->open($dispatch->claim) : null;
 			$this->writes->refuseOldSnapshot($dispatch->claim, $envelope);
 		}
@@ -267,7 +271,7 @@ final class Locker
 			'class' => $envelope->getMessage()::class,
 			'lock' => Printable::text($required->name),
 			'wait_ms' => round((hrtime(true) - $began) / 1e6, 1),
-			'fence' => (int) $held->mutex->fence(),
+			'fence' => $held->fence,
 		];
 		if ($envelope->getMessage() instanceof Callback) {
 			$held->logContext['callback'] = Printable::text($envelope->getMessage()->label);
@@ -293,6 +297,7 @@ final class Locker
 		$message = $envelope->getMessage();
 		$label = $message instanceof Callback ? $message->label : MessageLabel::of($envelope);
 		$mutex = $client->lock($name, $required->ttl, renewFor: $renewFor, label: $label);
+		$previous?->reacquisition->end();
 		$token = $previous?->mutex->detach() ?? self::keptToken($client, $required, $envelope);
 		$fence = ($token === null ? null : self::takeOver($client, $mutex, $token))
 			?? Timeouts::retry($client)->acquire(static fn (float $rest) => $mutex->acquire($rest), $wait);
@@ -302,7 +307,13 @@ final class Locker
 		$renewal = Capabilities::renews() ? null : new CheckpointRenewal($mutex, $required->ttl, $required->renewFor);
 		$checked = $this->checkpoints->automatic && $required->renewFor > 0.0;
 		$lock = new MessageLock($required->name, $fence, $mutex, $renewal, $checked);
-		return new HeldLock($lock, $mutex, $required->ttl, $client, $required->minHold);
+		$report = fn () => $this->logger?->warning(
+			'Lock "{lock}" was lost, but nobody else had taken it. Its holder has acquired it again.',
+			['lock' => Printable::text($required->name)],
+		);
+		$reacquisition = new Reacquisition($mutex, $client, $name, max($required->renewFor, $required->ttl), $report);
+		$lock->useReacquisition($reacquisition);
+		return new HeldLock($lock, $mutex, $required->ttl, $reacquisition, $client, $required->minHold);
 	}
 
 	private static function keptToken(LockProvider $client, Requirement $required, Envelope $envelope): ?string

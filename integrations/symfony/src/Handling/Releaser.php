@@ -44,6 +44,7 @@ final class Releaser
 			return;
 		}
 		$held->isEnded = true;
+		$held->reacquisition->end();
 		// Also for a lock that is kept, because it is released if no retry follows.
 		$this->waker?->noteRelease($held->lock->name, $held->minHold - $held->age() / 1e9);
 		$message = $held->keepFor;

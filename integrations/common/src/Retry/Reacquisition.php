@@ -1,0 +1,225 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Common\Retry;
+
+use Closure;
+use RedisLock\Common\Support\Host;
+use RedisLock\FailureException;
+use RedisLock\GuardedMutex;
+use RedisLock\Internal;
+use RedisLock\LockProvider;
+use RedisLock\LostException;
+use RedisLock\Pdo\Writes\SuccessorCheck;
+use RedisLock\RedisLockError;
+use SensitiveParameterValue;
+
+/**
+ * Decides whether work goes on after the loss of its lock, and acquires that lock again. Only a rival stops the work:
+ * somebody who has had the lock since, or has broken it. Redis knows of both, because it keeps the last fencing token.
+ * While Redis cannot tell, the fence table stands in for it.
+ *
+ * The work must keep its first fencing token. With the new one, it could overwrite a holder that Redis has forgotten.
+ *
+ * @internal
+ */
+final class Reacquisition
+{
+	/** After a failure, the work runs this many times as long as the failure took, before we ask Redis again. */
+	private const PAUSE_FACTOR = 10;
+
+	private const LONGEST_PAUSE_SECONDS = 5.0;
+
+	private readonly int $process;
+
+	/** In seconds of the monotonic clock, as the next two. */
+	private readonly float $firstAcquiredAt;
+
+	private float $lastAcquiredAt;
+
+	private float $pausedUntil = 0.0;
+
+	/** The owner token of the last acquisition, which the lock object hides once its lease has ended. */
+	private SensitiveParameterValue $token;
+
+	/** The fencing token of the last acquisition. */
+	private int $fence;
+
+	private ?SuccessorCheck $table = null;
+
+	private bool $isEnded = false;
+
+	private bool $isAsking = false;
+
+	/** An acquire() got no reply, so the last fencing token in Redis may be our own, and the table has to decide. */
+	private bool $isUnanswered = false;
+
+	/**
+	 * Create it just after the lock was acquired.
+	 *
+	 * @param string $name that of the lock, for $client
+	 * @param float $renewFor after so many seconds the work may hang, so it does not get the lock again
+	 * @param Closure(): mixed $report called whenever the lock has been acquired again
+	 */
+	public function __construct(
+		private readonly GuardedMutex $lock,
+		private readonly LockProvider $client,
+		private readonly string $name,
+		private readonly float $renewFor,
+		private readonly Closure $report,
+		private readonly bool $isSemaphore = false,
+	) {
+		$this->process = Host::processId();
+		$this->firstAcquiredAt = $this->lastAcquiredAt = self::now();
+		$this->token = new SensitiveParameterValue($lock->token());
+		$this->fence = (int) $lock->fence();
+	}
+
+	/** Call it for work whose writes are fenced. Other work stops if Redis cannot be asked. */
+	public function relyOn(SuccessorCheck $table): void
+	{
+		$this->table = $table;
+	}
+
+	/** Call it when the work has been stopped, and before its lock is released or handed on. */
+	public function end(): void
+	{
+		$this->isEnded = true;
+		$this->table = null;
+	}
+
+	/** Returns the argument for release() with which a minimum hold time still counts from the first acquisition. */
+	public function minHold(float $seconds): float
+	{
+		return max(0.0, $seconds - ($this->lastAcquiredAt - $this->firstAcquiredAt));
+	}
+
+	/**
+	 * Call it at a checkpoint that finds the lock lost.
+	 *
+	 * @param bool $needsLock the work will be interrupted unless it holds the lock, and a checkpoint is the cleaner end
+	 */
+	public function mayGoOn(bool $needsLock = false): bool
+	{
+		// A login callback, a listener or a log handler can reach a checkpoint while we ask.
+		if ($this->isAsking) {
+			return true;
+		}
+		// A forked child inherits the checkpoints, but the lock remains its parent's.
+		if ($this->isEnded || $this->lock->wasInterrupted() || $this->process !== Host::processId()) {
+			return false;
+		}
+		try {
+			$this->isAsking = true;
+			return $this->decide($needsLock);
+		} finally {
+			$this->isAsking = false;
+		}
+	}
+
+	private function decide(bool $needsLock): bool
+	{
+		$start = self::now();
+		if ($start >= $this->pausedUntil) {
+			try {
+				return $this->askRedis() && (!$needsLock || !$this->isOverdue());
+			} catch (FailureException | LostException) {
+				$now = self::now();
+				$this->pausedUntil = $now + min(self::PAUSE_FACTOR * ($now - $start), self::LONGEST_PAUSE_SECONDS);
+			} catch (RedisLockError) {
+				// A signal handler has reached this checkpoint during another call of the lock object.
+			}
+		}
+		if ($this->table?->findsSuccessor(mayConnect: true)) {
+			$this->end();
+		}
+		return $this->table !== null && !$needsLock;
+	}
+
+	/** @return bool false: there is a rival */
+	private function askRedis(): bool
+	{
+		$isOverdue = $this->isOverdue();
+		// The lease may only be at risk.
+		if (!$isOverdue && $this->lock->isHeld() && $this->lock->renew()) {
+			return true;
+		}
+		$state = $this->client->inspect($this->name, details: true);
+		// The table also knows a successor that Redis has forgotten.
+		if ($this->showsRival($state) || $this->table?->findsSuccessor(mayConnect: false)) {
+			$this->end();
+			return false;
+		}
+		if ($isOverdue) {
+			return true;
+		}
+		if ($this->isLeftOver($state)) {
+			$this->client->release($this->name, (string) $state['token']);
+		}
+		return $this->acquire();
+	}
+
+	/** @param array<string, mixed> $state the result of inspect() */
+	private function showsRival(array $state): bool
+	{
+		$fence = $this->fence;
+		if ($this->isSemaphore) {
+			// Other holders are no rivals while there is room, which only acquire() can tell.
+			return ($state['broken'] ?? 0) > $fence || ($this->isOverdue() && $state['fence'] > $fence);
+		}
+		if ($this->isUnanswered && !$this->isOverdue()) {
+			return false;
+		}
+		// Another library's lock has no fencing token.
+		$isOtherHolder = $state['held'] && $state['token'] !== $this->token->getValue() && !$this->isLeftOver($state);
+		return $isOtherHolder || ($state['fence'] > $fence && !$this->isUnanswered);
+	}
+
+	/**
+	 * Whether a lagging replica or an old snapshot has brought back a lock from before ours. Its details vouch for the
+	 * last fencing token being its own.
+	 *
+	 * @param array<string, mixed> $state the result of inspect()
+	 */
+	private function isLeftOver(array $state): bool
+	{
+		return isset($state['details']) && $state['fence'] !== null && $state['fence'] < $this->fence;
+	}
+
+	private function acquire(): bool
+	{
+		// Work that hangs must not keep its lock for longer than without the loss. The polyfill renews nothing.
+		if (method_exists(Internal::class, 'limitRenewal')) {
+			Internal::limitRenewal($this->lock, $this->firstAcquiredAt + $this->renewFor - self::now());
+		}
+		try {
+			$fence = $this->lock->acquire();
+		} catch (FailureException | LostException $failure) {
+			if ($this->table !== null && ($failure instanceof LostException || Cause::mayHaveRun($failure))) {
+				$this->isUnanswered = true;
+			}
+			throw $failure;
+		}
+		if ($fence === null) {
+			$this->end();
+			return false;
+		}
+		$this->isUnanswered = false;
+		$this->fence = $fence;
+		$this->lastAcquiredAt = self::now();
+		$this->token = new SensitiveParameterValue($this->lock->token());
+		($this->report)();
+		return true;
+	}
+
+	private function isOverdue(): bool
+	{
+		return self::now() >= $this->firstAcquiredAt + $this->renewFor;
+	}
+
+	private static function now(): float
+	{
+		return hrtime(true) / 1e9;
+	}
+}

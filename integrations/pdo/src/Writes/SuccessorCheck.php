@@ -1,0 +1,110 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Writes;
+
+use Closure;
+use Exception;
+use PDO;
+use PDOException;
+use RedisLock\Pdo\Dialect\Dialects;
+use RedisLock\Pdo\Sql\Sql;
+use RedisLock\Pdo\Table\Claim;
+
+/**
+ * Asks the fence tables whether a newer holder has recorded its token, for a job that has lost its lock. The answer only
+ * stops that job before its next outside effect. Its commits are checked either way, so a failure counts as "no".
+ *
+ * It never reads inside the job's transaction, where it would see an old snapshot, or take the snapshot too early.
+ *
+ * @internal
+ */
+final class SuccessorCheck
+{
+	/** @var array<string, array{PDO, string}|null> the sessions that it has opened, by connection; null: unusable */
+	private array $sessions = [];
+
+	/**
+	 * @param list<string> $connections those that the job fences
+	 * @param Closure(string): array{PDO, string} $connect opens a session that is not persistent, and returns it with
+	 *        the name of its fence table. SQLite must not wait for a busy database, which the job itself may have locked
+	 */
+	public function __construct(
+		private readonly Claim $claim,
+		private readonly array $connections,
+		private readonly Closure $connect,
+	) {
+	}
+
+	/** @param bool $mayConnect whether to open a session where the job has no idle one that has claimed */
+	public function findsSuccessor(bool $mayConnect): bool
+	{
+		if ($this->claim->refusal !== null) {
+			return true;
+		}
+		if (!$mayConnect) {
+			$this->sessions = [];
+		}
+		foreach ($this->connections as $name) {
+			$largest = $this->askIdleSession($name) ?? ($mayConnect ? $this->askOwnSession($name) : 0);
+			if ($largest > $this->claim->fence) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	private function askIdleSession(string $name): ?int
+	{
+		try {
+			$raw = FencedConnection::idleSession($name, $this->claim);
+			return $raw === null ? null : $this->largest($raw->pdo(), $raw->table);
+		} catch (PDOException) {
+			// The session is lost, or has an unread result.
+			return null;
+		}
+	}
+
+	private function askOwnSession(string $name): int
+	{
+		try {
+			if (!array_key_exists($name, $this->sessions)) {
+				$this->sessions[$name] = null;
+				$this->sessions[$name] = ($this->connect)($name);
+			}
+			return $this->sessions[$name] === null ? 0 : $this->largestWithoutWaiting(...$this->sessions[$name]);
+		} catch (Exception) {
+			// Each framework has its own exceptions for a connection that it cannot open.
+			return 0;
+		}
+	}
+
+	/** The job itself may have locked the table, and the server cannot see that deadlock. */
+	private function largestWithoutWaiting(PDO $pdo, string $table): int
+	{
+		// A test suite may give every caller the same session.
+		if ($pdo->inTransaction()) {
+			return 0;
+		}
+		$pdo->beginTransaction();
+		try {
+			match ($pdo->getAttribute(PDO::ATTR_DRIVER_NAME)) {
+				'pgsql' => Sql::run($pdo, 'SET LOCAL lock_timeout = 1'),
+				'mysql' => Sql::run($pdo, 'SET SESSION lock_wait_timeout = 1, innodb_lock_wait_timeout = 1'),
+				default => null,
+			};
+			return $this->largest($pdo, $table);
+		} finally {
+			$pdo->rollBack();
+		}
+	}
+
+	private function largest(PDO $pdo, string $table): int
+	{
+		$dialect = Dialects::of($pdo, Sql::validTable($table));
+		$read = static fn (string $resource): int =>
+			(int) (Sql::rows($pdo, $dialect->select($resource, lock: false))[0][0] ?? 0);
+		return max(array_map($read, [$this->claim->resource, ...$this->claim->olderResources()]));
+	}
+}
