@@ -34,6 +34,10 @@ final class OwnWrites
 
 	private bool $hasDeleted = false;
 
+	public function __construct(private readonly Conversions $conversions)
+	{
+	}
+
 	/** Whether the statement has to be added. */
 	public function mayUpdate(string $sql): bool
 	{
@@ -92,8 +96,8 @@ final class OwnWrites
 			return true;
 		}
 		$own = $values[$column] ?? [];
-		$original = $model->getRawOriginal($column);
-		if (self::includes($own, $original, $model, $column) && self::includes($own, $row[$column], $model, $column)) {
+		$isOwn = fn (mixed $value): bool => $this->includes($own, $value, $model, $column);
+		if ($isOwn($model->getRawOriginal($column)) && $isOwn($row[$column])) {
 			return true;
 		}
 		$table = $model->getConnection()->getTablePrefix() . Str::afterLast($model->getTable(), '.');
@@ -106,13 +110,13 @@ final class OwnWrites
 	}
 
 	/** @param list<mixed> $own the values that our models have had in the column */
-	private static function includes(array $own, mixed $value, Model $model, string $column): bool
+	private function includes(array $own, mixed $value, Model $model, string $column): bool
 	{
 		// Most values are stored as they were assigned, and the closer comparison is slow.
 		return in_array($value, $own, true) || array_filter(
 			$own,
-			static fn (mixed $one): bool => StoredValue::mayBeSame($model, $column, $value, $one, wasSaved: true)
-				|| StoredValue::mayBeSame($model, $column, $one, $value, wasSaved: true),
+			fn (mixed $one): bool => StoredValue::mayBeSame($model, $column, $value, $one, $this->conversions)
+				|| StoredValue::mayBeSame($model, $column, $one, $value, $this->conversions),
 		) !== [];
 	}
 

@@ -48,12 +48,18 @@ final class StaleSaves
 	/** @var WeakMap<Model, int> the number of the last lock that had begun when each model was known to be current */
 	private WeakMap $current;
 
+	private readonly Conversions $conversions;
+
 	private readonly OwnWrites $writes;
+
+	private readonly UnsyncedSaves $unsynced;
 
 	private function __construct(private readonly ?Dispatcher $events)
 	{
 		$this->current = new WeakMap();
-		$this->writes = new OwnWrites();
+		$this->conversions = new Conversions();
+		$this->writes = new OwnWrites($this->conversions);
+		$this->unsynced = new UnsyncedSaves();
 		QueryHooks::$active[self::class] = $this->beforeStatement(...);
 		$events?->listen(self::EVENTS, static function (string $event, array $payload): void {
 			if (str_starts_with($event, 'eloquent.retrieved: ') || str_starts_with($event, 'eloquent.created: ')) {
@@ -69,6 +75,7 @@ final class StaleSaves
 		$check = self::$active ??= new self($events instanceof EventFake ? $events->dispatcher : $events);
 		$check->locks[$lock = ++$check->lastLock] = true;
 		try {
+			$check->unsynced->addRunning();
 			return $work();
 		} finally {
 			unset($check->locks[$lock]);
@@ -84,6 +91,14 @@ final class StaleSaves
 	{
 		if (self::$active !== null && $model instanceof Model) {
 			self::$active->current[$model] = self::$active->lastLock;
+		}
+	}
+
+	/** @param array<Model> $models those of a job from a queue, before it runs */
+	public static function noteQueued(array $models): void
+	{
+		foreach ($models as $model) {
+			self::$active?->unsynced->addQueued($model);
 		}
 	}
 
@@ -151,14 +166,15 @@ final class StaleSaves
 			return;
 		}
 		$row = self::rowOf($update, $db);
-		$outdated = self::outdatedColumns($model, $row);
-		$isRivals = fn (int|string $column): bool => !$this->writes->explain($model, (string) $column, $row);
+		$known = $this->unsynced->synced($model);
+		$outdated = StoredValue::outdatedColumns($known, $row, $this->conversions);
+		$isRivals = fn (int|string $column): bool => !$this->writes->explain($known, (string) $column, $row);
 		$outdated = array_filter($outdated, $isRivals, ARRAY_FILTER_USE_KEY);
 		if ($outdated === []) {
 			self::markCurrent($model);
 		}
 		foreach (array_keys(array_intersect_key($outdated, $assigned)) as $column) {
-			if (StoredValue::wasSaved($model) && StoredValue::isConverted($model, (string) $column, $update, $db)) {
+			if ($this->conversions->isConfirmed($known, (string) $column, $update, $db)) {
 				continue;
 			}
 			throw new StaleModelException(sprintf(
@@ -180,24 +196,5 @@ final class StaleSaves
 		// A locking read waits as the update would, and starts no snapshot. Plain SQL passes a builder's cache.
 		$query = $update->clone()->lockForUpdate();
 		return (array) $db->selectOne($query->toSql(), $query->getBindings(), false);
-	}
-
-	/**
-	 * @param array<mixed> $row
-	 * @return array<mixed> the columns whose original value the row no longer has, as keys
-	 */
-	private static function outdatedColumns(Model $model, array $row): array
-	{
-		$original = $model->getRawOriginal();
-		$wasSaved = StoredValue::wasSaved($model);
-		$differs = static fn (mixed $value, int|string $column): bool => array_key_exists($column, $original)
-			&& !StoredValue::mayBeSame($model, (string) $column, $value, $original[$column], $wasSaved);
-		$outdated = array_filter($row, $differs, ARRAY_FILTER_USE_BOTH);
-		if ($outdated === []) {
-			return [];
-		}
-		// A model can convert its columns as it is read.
-		$converted = $model->newModelQuery()->hydrate([$row])->first()?->getRawOriginal() ?? $row;
-		return array_intersect_key($outdated, array_filter($converted, $differs, ARRAY_FILTER_USE_BOTH));
 	}
 }

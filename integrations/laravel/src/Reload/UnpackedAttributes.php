@@ -64,7 +64,7 @@ final class UnpackedAttributes
 		$row = $this->rows->read($this->model, $read, isRestored: true)[0] ?? [];
 		$kept = $this->fresh->getRawOriginal();
 		foreach ($row as $column => $value) {
-			$isJson = is_string($value) && json_decode($value) !== null;
+			$isJson = is_string($value) && !in_array(JsonText::digest($value), [null, serialize(null)], true);
 			$isEmptied = !isset($kept[$column]) && ($value === null ? $this->empties($row, $column) : $isJson);
 			if ($isEmptied || !array_key_exists($column, $kept)) {
 				return true;
@@ -94,7 +94,7 @@ final class UnpackedAttributes
 	private function withOldJson(array $names): ?array
 	{
 		$mentions = static fn (mixed $text): bool => is_string($text)
-			&& array_intersect_key((array) json_decode($text, true), $names) !== [];
+			&& array_intersect_key(JsonText::keys($text), $names) !== [];
 		$current = $this->fresh->getRawOriginal();
 		$texts = array_filter(
 			array_intersect_key($this->model->getRawOriginal(), $current),
