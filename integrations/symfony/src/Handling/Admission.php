@@ -16,6 +16,8 @@ use RedisLock\Symfony\Messenger\RequeuedStamp;
 use RedisLock\Symfony\Requeueing\MessageLabel;
 use RedisLock\Symfony\Requeueing\Redelivery;
 use RedisLock\Symfony\Requeueing\Requeue;
+use RedisLock\Symfony\Requeueing\RequeueCount;
+use RedisLock\Symfony\Requeueing\ScheduledRun;
 use RedisLock\Symfony\Requeueing\UnsendableException;
 use RedisLock\Symfony\Requirements\Requirement;
 use Symfony\Component\Lock\LockFactory;
@@ -26,7 +28,8 @@ use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Throwable;
 
 /**
- * Decides about a message that did not get its lock: it is dropped, fails, is requeued, or is left to its holder.
+ * Decides about a message that did not get its lock: it is dropped, fails, is requeued, is left to its holder, or
+ * stays with its worker.
  *
  * @internal
  */
@@ -55,6 +58,8 @@ final class Admission
 		}
 		if ($message instanceof Callback) {
 			$owner = $dispatch->isRunningUnder($required->name) ? 'the code that called run()' : 'another owner';
+			$context = Printable::context(['callback' => $message->label, 'lock' => $required->name]);
+			$this->logger?->info('Callback {callback}: lock "{lock}" is already held.', $context);
 			throw new LockHeldElsewhereException($required->name, 'the callback has not run', $owner);
 		}
 		$holder = Holder::find(($this->client)(), LockName::fit($required->name));
@@ -68,6 +73,9 @@ final class Admission
 				$context,
 			);
 			return MessageLabel::unmark($envelope);
+		}
+		if ($this->isScheduledRun($envelope) && !$dispatch->isRunningUnder($required->name)) {
+			throw new UnsendableException('The Scheduler has no queue.');
 		}
 		if (!$canRequeue) {
 			$this->logger?->info(
@@ -84,13 +92,20 @@ final class Admission
 		if ($left !== null) {
 			return $left;
 		}
-		[$delay, $count] = $this->requeue->send($envelope, $required->name, $dispatch->isBehindMiddleware);
+		$copy = self::limitCopies($dispatch, $envelope, $holder);
+		[$delay, $count] = $this->requeue->send($copy, $required->name, $dispatch->isBehindMiddleware);
 		$this->logger?->info(
 			'Message {class}: lock "{lock}" is already held. The message was requeued with a delay of {delay_ms} ms '
 				. '(requeue {count}). Holder: {holder}.',
 			$context + ['delay_ms' => $delay, 'count' => $count],
 		);
 		return $envelope->with(new RequeuedStamp($required->name, $delay));
+	}
+
+	/** Whether the Scheduler's own worker handles the message, and has not passed it to a queue. */
+	public function isScheduledRun(Envelope $envelope): bool
+	{
+		return ScheduledRun::isScheduled($envelope) && !$this->requeue->isPossible($envelope);
 	}
 
 	/**
@@ -135,6 +150,22 @@ final class Admission
 		if ($stamp !== null && $this->deduplication !== null && !$envelope->last(ConsumedByWorkerStamp::class)) {
 			($this->deduplication)()->createLockFromKey($stamp->getKey())->release();
 		}
+	}
+
+	/**
+	 * A message that meets its own earlier delivery is copied once, which frees this worker if the holder was killed.
+	 * If the handler is just slow, each copy would be copied in its turn, so the first copy waits instead.
+	 *
+	 * @throws UnsendableException
+	 */
+	private static function limitCopies(Dispatch $dispatch, Envelope $envelope, ?Holder $holder): Envelope
+	{
+		$meetsItself = MessageLabel::matches($envelope, $holder->label ?? '');
+		if ($dispatch->mustStay || ($meetsItself && RequeueCount::OwnDelivery->of($envelope) > 0)) {
+			$dispatch->mustStay = true;
+			throw new UnsendableException('It is already the copy of a message that was delivered again.');
+		}
+		return $meetsItself ? RequeueCount::OwnDelivery->set($envelope, 1) : $envelope;
 	}
 
 	private function leaveToHolder(Requirement $required, Envelope $envelope, ?Holder $holder): ?Envelope

@@ -65,6 +65,9 @@ final class Dispatch
 	/** The rest of the bus has begun under the lock, and LockGate has not refused the message. */
 	public bool $mayHaveRun = false;
 
+	/** The message has met its own earlier delivery for the second time, so no further copy may be made. */
+	public bool $mustStay = false;
+
 	/** Whether the handler began inside a transaction; null before the handler. */
 	public ?bool $inTransaction = null;
 

@@ -23,6 +23,7 @@ use RedisLock\Symfony\Messenger\KeptLockStamp;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Requeueing\MessageLabel;
+use RedisLock\Symfony\Requeueing\ScheduledRun;
 use RedisLock\Symfony\Requeueing\UnsendableException;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Support\CheckpointRenewal;
@@ -79,12 +80,22 @@ final class Locker
 
 	public function run(Dispatch $dispatch, Requirement $required, Envelope $envelope, StackInterface $stack): Envelope
 	{
-		for ($isFirst = true;; $isFirst = false) {
-			try {
-				$wait = $isFirst ? $required->wait : max($required->wait, self::WAIT_IN_PLACE);
-				return $this->attempt($dispatch, $required, $envelope, $stack, $wait);
-			} catch (UnsendableException $unsendable) {
-				$this->prepareToWait($dispatch, $required, $envelope, $unsendable, $isFirst);
+		$scheduled = $this->admission->isScheduledRun($envelope) && !$required->dropIfHeld
+			? ScheduledRun::begin(($this->client)(), $required, $envelope)
+			: null;
+		try {
+			for ($isFirst = true;; $isFirst = false) {
+				try {
+					$wait = $isFirst ? $required->wait : max($required->wait, self::WAIT_IN_PLACE);
+					return $this->attempt($dispatch, $required, $envelope, $stack, $wait, $isFirst ? null : $scheduled);
+				} catch (UnsendableException $unsendable) {
+					$scheduled?->skipIfDone();
+					$this->prepareToWait($dispatch, $required, $envelope, $unsendable, $isFirst);
+				}
+			}
+		} finally {
+			if ($dispatch->mayHaveRun) {
+				$scheduled?->end();
 			}
 		}
 	}
@@ -95,6 +106,7 @@ final class Locker
 		Envelope $envelope,
 		StackInterface $stack,
 		float $wait,
+		?ScheduledRun $waitingRun,
 	): Envelope {
 		try {
 			$left = $dispatch->held === null ? $this->admission->beforeWait($required, $envelope) : null;
@@ -102,6 +114,7 @@ final class Locker
 				return $left;
 			}
 			$held = $this->obtain($dispatch, $required, $envelope, $wait);
+			$waitingRun?->skipIfDone();
 		} catch (Throwable $failure) {
 			return $this->postpone($dispatch, $required, $envelope, $failure);
 		}

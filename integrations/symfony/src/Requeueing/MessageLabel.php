@@ -69,7 +69,19 @@ final class MessageLabel
 		return self::id($envelope) !== null && $label === self::of($envelope);
 	}
 
+	/** Lets the deliveries of a requeued copy recognize each other, even if their transport has no lasting IDs. */
+	public static function identify(Envelope $copy, Envelope $original): Envelope
+	{
+		$hasId = self::transportId($original) !== null;
+		return $hasId ? $copy : RequeueCount::CopyId->set($copy, random_int(1, 2 ** 31 - 1));
+	}
+
 	private static function id(Envelope $envelope): mixed
+	{
+		return self::transportId($envelope) ?? (RequeueCount::CopyId->of($envelope) ?: null);
+	}
+
+	private static function transportId(Envelope $envelope): mixed
 	{
 		$stamp = $envelope->last(TransportMessageIdStamp::class)
 			?? $envelope->all()[self::REDIS_STAMP][0] ?? $envelope->all()[self::BEANSTALKD_STAMP][0] ?? null;

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Requeueing;
 
 use Psr\Container\ContainerInterface;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
@@ -67,15 +68,15 @@ final class Requeue
 			if (!$hasFailed) {
 				$cause = new LockHeldElsewhereException($lock, 'the message will not be retried, because it was '
 					. "requeued $count times, which is all that the setting redislock.messenger.limit allows");
-				throw new UnrecoverableMessageHandlingException($cause->getMessage(), 0, $cause);
+				$text = Printable::text("{$cause->getMessage()} The lock's name is \"$lock\".");
+				throw new UnrecoverableMessageHandlingException($text, 0, $cause);
 			}
 			// Messenger discards a message that fails for good in the failure transport.
 			$count = 0;
 		}
 		[$transport, $again] = $this->destination($envelope);
 		if (!$this->senders->has($transport)) {
-			throw new LockHeldElsewhereException((string) $lock, 'the message cannot be requeued because the transport '
-				. "\"$transport\" has no sender");
+			throw new UnsendableException("The transport \"$transport\" has no sender.");
 		}
 		foreach ([ReceivedStamp::class, ConsumedByWorkerStamp::class, AckStamp::class, DelayStamp::class] as $class) {
 			$again = $again->withoutAll($class);
@@ -87,6 +88,7 @@ final class Requeue
 		// Keep only the last id, because each delivery adds one, and a broker limits the size of a message.
 		$id = array_slice($again->all(TransportMessageIdStamp::class), -1);
 		$again = $again->withoutAll(TransportMessageIdStamp::class)->with(...$id);
+		$again = MessageLabel::identify($again, $envelope);
 		if ($again->last(RedeliveryStamp::class) === null) {
 			$again = $again->with(new RedeliveryStamp(0));
 		}
@@ -107,6 +109,9 @@ final class Requeue
 	{
 		$sender = $this->senders->get($transport);
 		try {
+			if (ConsumerGroups::areSeveral($sender)) {
+				throw new UnsendableException('Every consumer group of its stream would receive the copy.');
+			}
 			return $sender->send(Sqs::adapt($copy, $sender));
 		} catch (TransportException $failure) {
 			// Messenger retries after this exception even if no retry is left. If its own copy is refused too, the

@@ -19,6 +19,12 @@ enum RequeueCount: string
 	case Contention = 'RedisLock\Symfony\Messenger\LockHeldElsewhereException';
 	case Failure = 'RedisLock\FailureException';
 
+	/** It has met its own earlier delivery. */
+	case OwnDelivery = 'Symfony\Component\Messenger\Exception\RejectRedeliveredMessageException';
+
+	/** This is no count, but a random ID for a copy whose transport gives it none. */
+	case CopyId = 'Symfony\Component\Messenger\Stamp\TransportMessageIdStamp';
+
 	private const TEXT = 'Requeued before its handler ran.';
 
 	public function of(Envelope $envelope): int

@@ -6,7 +6,6 @@ namespace RedisLock\Symfony\Requeueing;
 
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
-use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
 /**
  * Keeps the Amazon SQS transport from discarding a requeued message. It has two ways to do that without an error.
@@ -17,15 +16,12 @@ final class Sqs
 {
 	private const BRIDGE = 'Symfony\Component\Messenger\Bridge\AmazonSqs\Transport\\';
 
-	/** How many decorators may wrap a transport. */
-	private const DEPTH = 4;
-
 	public static function adapt(Envelope $envelope, object $transport): Envelope
 	{
 		$stamps = $envelope->all();
 		// If the transport's mode cannot be found, remove the stamp anyway. Restarting the count of retries is better
 		// than losing the message.
-		if (self::skipsRetries($transport, self::DEPTH) ?? isset($stamps[self::BRIDGE . 'AmazonSqsReceivedStamp'])) {
+		if (self::skipsRetries($transport) ?? isset($stamps[self::BRIDGE . 'AmazonSqsReceivedStamp'])) {
 			$envelope = $envelope->withoutAll(RedeliveryStamp::class);
 		}
 		// Set a new deduplication id, because a FIFO queue discards a message whose id, or else whose content, it has
@@ -43,19 +39,10 @@ final class Sqs
 	 *
 	 * @return bool|null null: it is no SQS transport, and none was found inside it
 	 */
-	private static function skipsRetries(object $transport, int $depth): ?bool
+	private static function skipsRetries(object $transport): ?bool
 	{
-		$properties = get_mangled_object_vars($transport);
 		$class = self::BRIDGE . 'AmazonSqsTransport';
-		if (is_a($transport, $class)) {
-			return ($properties["\0$class\0handleRetries"] ?? true) === false;
-		}
-		$found = null;
-		foreach ($properties as $inner) {
-			if ($depth > 0 && $inner instanceof SenderInterface) {
-				$found = $found ?: self::skipsRetries($inner, $depth - 1) ?? $found;
-			}
-		}
-		return $found;
+		$found = Decorated::propertiesOf($class, $transport);
+		return $found === [] ? null : in_array(false, array_column($found, "\0$class\0handleRetries"), true);
 	}
 }

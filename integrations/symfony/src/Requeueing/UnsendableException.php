@@ -7,8 +7,8 @@ namespace RedisLock\Symfony\Requeueing;
 use RuntimeException;
 
 /**
- * A transport cannot send this message at all, for example because its serializer only decodes. A retry would fail in
- * the same way, so the worker has to keep the message.
+ * A message cannot be requeued, for example because its serializer only decodes, or because other consumer groups
+ * would handle the copy. A retry would be no better, so the worker has to keep the message.
  *
  * @internal
  */

@@ -1,0 +1,95 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Requeueing;
+
+use RedisLock\Common\Support\Holder;
+use RedisLock\FailureException;
+use RedisLock\LockProvider;
+use RedisLock\Symfony\Config\Timeouts;
+use RedisLock\Symfony\Locks\LockName;
+use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
+use RedisLock\Symfony\Requirements\Requirement;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Scheduler\Messenger\ScheduledStamp;
+
+/**
+ * Tells a Scheduler message that waits for its lock whether another server has made the run in the meantime.
+ *
+ * Each run ends by acquiring and releasing a marker, which raises the marker's fencing token. A killed worker raises
+ * nothing, so a waiter makes its run. A Redis that loses its data cannot make a waiter skip one either.
+ *
+ * @internal
+ */
+final class ScheduledRun
+{
+	private readonly int $markAtStart;
+
+	private function __construct(
+		private readonly LockProvider $client,
+		private readonly Requirement $required,
+		private readonly string $class,
+		private readonly string $marker,
+	) {
+		$this->markAtStart = $this->mark();
+	}
+
+	public static function isScheduled(Envelope $envelope): bool
+	{
+		return isset($envelope->all()[ScheduledStamp::class]);
+	}
+
+	/** Call it before the first attempt to acquire the lock. */
+	public static function begin(LockProvider $client, Requirement $required, Envelope $envelope): self
+	{
+		$schedule = $envelope->last(ScheduledStamp::class)?->messageContext->name;
+		$class = get_debug_type($envelope->getMessage());
+		// The task's ID and time are left out. They differ between servers with a callback trigger or with jitter.
+		$task = hash('xxh128', serialize([$schedule, $class, $required->name]));
+		return new self($client, $required, $class, "redislock:scheduled:$task");
+	}
+
+	/** @throws LockHeldElsewhereException */
+	public function skipIfDone(): void
+	{
+		if ($this->mark() > $this->markAtStart || $this->meetsMinimumHold()) {
+			throw new LockHeldElsewhereException($this->required->name, 'this run is skipped, or it would be repeated');
+		}
+	}
+
+	/** Call it before the lock is released, also after a failure, because the Scheduler retries no run. */
+	public function end(): void
+	{
+		try {
+			$marker = $this->client->lock($this->marker, 1.0);
+			$marker->acquire();
+			$marker->release();
+		} catch (FailureException) {
+			// The handler's outcome stands. At worst, a waiting server repeats the run.
+		}
+	}
+
+	private function mark(): int
+	{
+		return $this->inspect($this->marker)['fence'] ?? 0;
+	}
+
+	/** Whether the run has ended before this message was due. A holder without a label may be that run too. */
+	private function meetsMinimumHold(): bool
+	{
+		if ($this->required->minHold <= 0.0) {
+			return false;
+		}
+		$lock = $this->inspect(LockName::fit($this->required->name));
+		$holder = Holder::of($lock);
+		$class = explode(' ', $holder->label ?? '')[0];
+		return $lock['held'] && ($class === '' || ($class === $this->class && $holder?->isFinished));
+	}
+
+	/** @return array<string, mixed> */
+	private function inspect(string $name): array
+	{
+		return Timeouts::retry($this->client)->call(fn (): array => $this->client->inspect($name, details: true));
+	}
+}
