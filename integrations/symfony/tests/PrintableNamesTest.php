@@ -64,7 +64,7 @@ final class PrintableNamesTest extends TestCase
 			$shop->consume();
 			$held = $client->lock(self::NAME, 600.0, label: self::NAME);
 			$held->acquire();
-			$this->assertRefusal(fn () => $shop->dispatch(new Work(), $stamp));
+			$this->assertRefusal(fn () => $shop->dispatch(new Work(), $stamp), 'The lock is held by another owner');
 			$shop->queue(new Work(), $stamp);
 			$shop->consume();
 			$once = fn () => $shop->service(OnceTransaction::class)->runFenced(self::NAME, fn () => null, null, null);
@@ -78,7 +78,7 @@ final class PrintableNamesTest extends TestCase
 		}
 	}
 
-	private function assertRefusal(Closure $action): void
+	private function assertRefusal(Closure $action, string $part = 'upload?[2J?forged?'): void
 	{
 		try {
 			$action();
@@ -86,7 +86,7 @@ final class PrintableNamesTest extends TestCase
 		} catch (Throwable $problem) {
 			$message = $problem->getMessage();
 		}
-		$this->assertStringContainsString('upload?[2J?forged?', $message);
+		$this->assertStringContainsString($part, $message);
 	}
 
 	/** @param list<string> $parts of the lines that must be there */

@@ -30,4 +30,20 @@ final class BusyControllerTest extends FenceTestCase
 		]));
 		$this->assertSame([['paid'], true], [$shop->notes(), $other->release()]);
 	}
+
+	public function testOnlyTheLogHasTheNameOfABusyLock(): void
+	{
+		$shop = $this->shop('sqlite', ['fenced' => true]);
+		($other = $shop->service(Client::class)->lock($name = 'payee:alice@example.com'))->acquire();
+		$nothing = static fn () => null;
+		$run = static fn () => $shop->service('fenced')->run($name, $nothing, wait: 0.0);
+		foreach ([$run, static fn () => $shop->handle($nothing, Shop::stamp($name))] as $controller) {
+			$shop->service('logger')->lines = [];
+			$busy = $this->failureOf($controller);
+			$this->assertStringNotContainsString('alice', $busy->getMessage());
+			$logged = $shop->service('logger')->first('held')['context']['lock'];
+			$this->assertSame([$name, $name], [$busy->lock, $logged]);
+		}
+		$this->assertTrue($other->release());
+	}
 }
