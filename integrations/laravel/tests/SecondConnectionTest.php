@@ -7,8 +7,6 @@ namespace RedisLock\Laravel\Tests;
 use App\Jobs\ScriptedJob;
 use Closure;
 use DomainException;
-use Illuminate\Database\QueryException;
-use Illuminate\Support\Facades\Artisan;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Log;
@@ -31,62 +29,22 @@ final class SecondConnectionTest extends RunTestCase
 
 	#[TestWith(['pgsql'])]
 	#[TestWith(['mysql'])]
-	#[TestWith(['sqlite'])]
-	public function testAFailedCallbackCommitsNothingAndIsNotRepeated(string $kind): void
+	public function testAWriteOnAnotherConnectionFlagsTheIdOfARolledBackCallback(string $kind): void
 	{
 		$this->prepare($kind, 'production');
 		$callbacks = [
 			'one write' => self::credit(...),
-			'a read of that write' => fn () => [
-				$before = self::billed(),
-				self::credit(),
-				$this->assertSame($before + 1, self::billed()),
-			],
-			'an error that is caught' => fn () => [
-				self::credit(),
-				$this->assertThrows(static fn () => DB::connection('billing')->insert(
-					'INSERT INTO counters VALUES (1, 0, 0)',
-				), QueryException::class),
-			],
-			'a connection that is purged' => static fn () => [self::credit(), DB::purge('billing')],
-		];
-		$count = 0;
-		foreach ($callbacks as $id => $callback) {
-			$log = new LogLines();
-			$once = static fn (Closure $end) => Once::run($id, static fn () => [self::add(), $callback(), $end()]);
-			$fails = static fn () => $once(static fn () => throw new DomainException());
-			$this->assertThrows($fails, DomainException::class);
-			$this->assertSame([$count, $count], $this->committed(), $id);
-			$this->assertThrows(fn () => $once($this->fail(...)), UnfinishedException::class, 'was rolled back');
-			$this->assertMatchesRegularExpression('/"billing".*"main".*connection too.*--forget/', $log->take()[0]);
-			Artisan::call('redislock:once', ['id' => $id, '--forget' => true, '--force' => true]);
-			$this->assertTrue($once(static fn () => null));
-			$this->assertNull($once($this->fail(...)));
-			$this->assertSame([++$count, $count], $this->committed(), $id);
-		}
-		self::credit();
-		$this->assertSame($count + 1, $this->billing->committed());
-	}
-
-	#[TestWith(['pgsql'])]
-	#[TestWith(['mysql'])]
-	public function testAWriteThatCannotBeHeldBackFlagsTheIdOfARolledBackCallback(string $kind): void
-	{
-		$this->prepare($kind, 'production');
-		$callbacks = [
 			'its own transaction' => static fn () => DB::connection('billing')->transaction(self::credit(...)),
-			'a transaction after it' => static fn () => [
-				self::credit(),
-				DB::connection('billing')->transaction(static fn () => null),
-			],
-			'a new session' => static fn () => [self::credit(), DB::purge('billing'), self::billed()],
+			'a connection that is purged' => static fn () => [self::credit(), DB::purge('billing')],
 			'a nested call' => static fn () => Once::run(uniqid(), self::credit(...)),
 			'the same database' => static fn () =>
 				DB::connection('second')->table('notes')->insert(['body' => uniqid()]),
 		];
 		foreach ($callbacks as $id => $callback) {
 			$fails = static fn () => Once::run($id, static fn () => [$callback(), throw new DomainException()]);
+			$log = new LogLines();
 			$this->assertThrows($fails, DomainException::class);
+			$this->assertCount(1, preg_grep('/"main" were rolled back, but not.*--forget/', $log->take()), $id);
 			$this->assertThrows($fails, UnfinishedException::class, 'rolled back after a write on another connection');
 			$this->assertTrue(Once::run("healthy $id", $callback));
 		}
@@ -100,39 +58,28 @@ final class SecondConnectionTest extends RunTestCase
 		$this->assertTrue(Once::run('undone', self::credit(...)));
 	}
 
-	public function testALostSessionDoesNotLeaveTheIdWithoutItsWrite(): void
-	{
-		$this->prepare('pgsql', 'production');
-		$kill = fn () => $this->billing->pdo->query('SELECT pg_terminate_backend(pid, 9000) FROM pg_stat_activity '
-			. 'WHERE datname = current_database() AND pid <> pg_backend_pid()');
-		$swallows = static fn () => [self::credit(), $kill(), rescue(self::billed(...), report: false)];
-		$this->assertThrows(static fn () => Once::run('a', $swallows), \PDOException::class);
-		$this->assertThrows(fn () => Once::run('a', $this->fail(...)), UnfinishedException::class);
-		self::billed();
-		$kill();
-		$this->assertTrue(Once::run('b', self::credit(...)));
-		$this->assertSame([0, 1], $this->committed());
-	}
-
-	#[TestWith(['mysql', 'billing'])]
-	#[TestWith(['pgsql', 'second'])]
-	public function testTheCallbackSeesAWriteThatItsOwnConnectionCanReach(string $kind, string $other): void
+	/** The write may be the note of a payment, which must survive if the worker is killed next. */
+	#[TestWith(['pgsql'])]
+	#[TestWith(['mysql'])]
+	#[TestWith(['sqlite'])]
+	public function testAWriteOnAnotherConnectionCommitsAtOnce(string $kind): void
 	{
 		$this->prepare($kind, 'production');
-		$table = $kind === 'mysql' ? "{$this->billing->name}.counters" : 'counters';
-		Once::run('a', function () use ($other, $table): void {
-			DB::connection($other)->insert('INSERT INTO counters VALUES (3, 7, 0)');
-			$this->assertSame(7, DB::table($table)->where('id', 3)->value('n'));
-		});
+		self::fenced(fn () => Fenced::once('a', function (): void {
+			self::add();
+			self::credit();
+			$this->assertSame([0, 1], $this->committed());
+		}));
+		$this->assertSame([1, 1], $this->committed());
 	}
 
-	public function testAStaleCallbackCommitsOnNeitherConnection(): void
+	public function testAStaleCallbackLeavesItsWriteAndFlagsTheId(): void
 	{
 		$this->prepare('pgsql', 'production');
 		$stale = fn () => Fenced::once('a', fn () => [self::credit(), $this->overtake()]);
 		$this->assertThrows(static fn () => self::fenced($stale), LostException::class);
-		$this->assertSame(0, $this->billing->committed());
-		$this->assertTrue(Once::run('a', self::credit(...)));
+		$this->assertThrows(static fn () => Once::run('a', self::credit(...)), UnfinishedException::class);
+		$this->assertSame(1, $this->billing->committed());
 	}
 
 	#[TestWith(['billing', true], 'a second connection')]
