@@ -38,6 +38,7 @@ use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Checkpoint\Transactions;
 use RedisLock\Laravel\Console\ClearingQueueManager;
 use RedisLock\Laravel\Once\AfterCommit;
+use RedisLock\Laravel\Once\FailedJobs;
 use RedisLock\Laravel\Queue\JobRun;
 use RedisLock\Laravel\Queue\Recovery;
 use RedisLock\Laravel\Queue\WorkerTimeout;
@@ -202,6 +203,7 @@ final class Listeners
 	private static function once(Dispatcher $events): void
 	{
 		$events->listen(JobQueued::class, static fn (JobQueued $event) => CallbackWatcher::afterPush($event));
+		self::onJob($events, JobFailed::class, static fn (JobFailed $event) => FailedJobs::follow($event));
 		app()->terminating(static fn () => FencedWrites::isUsed() ? AfterCommit::settleAll() : null);
 	}
 
