@@ -23,7 +23,7 @@ use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\FailureException;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Config\Extension;
-use RedisLock\Laravel\Unique\DispatchLock;
+use RedisLock\Laravel\Unique\OwnDispatchLock;
 use RedisLock\Laravel\Unique\FollowedLock;
 use RedisLock\Laravel\Unique\UniqueJobs;
 use RedisLock\LostException;
@@ -409,7 +409,7 @@ final class Lock extends BaseLock implements FollowedLock, LiveLock
 		}
 		if ($isUnique) {
 			$lease = $this->seconds > 0 ? null : $this->context->forever;
-			$this->context->uniqueJobs->follow($this->longName ?? $this->name, new DispatchLock($this->name, $this->owner, $this->context->cachePrefix, $this->context->client, $this->context->connection, $lease));
+			$this->context->uniqueJobs->follow($this->longName ?? $this->name, new OwnDispatchLock($this->name, $this->owner, $this->context->cachePrefix, $this->context->client, $this->context->connection, $lease));
 		}
 		return true;
 	}

@@ -8,12 +8,8 @@ use Illuminate\Contracts\Queue\Queue;
 use Illuminate\Database\Connection;
 use Illuminate\Queue\DatabaseQueue;
 use Illuminate\Support\Facades\Log;
-use InvalidArgumentException;
-use RedisLock\Client;
 use RedisLock\Common\Support\Host;
 use RedisLock\Common\Support\Printable;
-use RedisLock\Laravel\Config\Extension;
-use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Queue\QueuedJobs;
 use Throwable;
 use WeakReference;
@@ -26,7 +22,7 @@ use WeakReference;
  *
  * @internal
  */
-final class DispatchLock
+abstract class DispatchLock
 {
 	/** @var list<array{?Queue, ?string}> the queues that may have the job: several after a failover. Null: unknown */
 	private array $queues = [];
@@ -38,15 +34,8 @@ final class DispatchLock
 
 	private readonly int $process;
 
-	/** @param float|null $lease for a lock without uniqueFor; null: the application has said how long it lasts */
-	public function __construct(
-		public readonly string $name,
-		public readonly string $owner,
-		public readonly string $cachePrefix,
-		private readonly Client $client,
-		private readonly LockConnection $connection,
-		private readonly ?float $lease,
-	) {
+	public function __construct(public readonly string $name, public readonly string $owner)
+	{
 		$this->process = Host::processId();
 	}
 
@@ -89,26 +78,13 @@ final class DispatchLock
 		$this->heldBack = 0;
 	}
 
-	/**
-	 * Laravel takes the lock before it tells anybody the delay. So a lock for which the application has set no end is
-	 * extended here: its lease then counts from the end of the delay.
-	 *
-	 * @throws InvalidArgumentException if no lock can last as long as the delay
-	 */
 	public function beforePush(object $job, int $delay): void
 	{
-		try {
-			if ($this->lease !== null && $delay > 0) {
-				$this->outlast($job, $delay, $delay + $this->lease);
-			}
-		} catch (Throwable $problem) {
-			// The job will not be in the queue. With its lock nobody else could dispatch it for a day.
-			$this->settle();
-			$this->client->release($this->name, $this->owner);
-			throw $problem;
-		}
 		$this->pushBegan = true;
 	}
+
+	/** @return array<string, mixed> what the job's payload gets. It has the owner, by which the job can be found */
+	abstract public function payload(): array;
 
 	/**
 	 * Call it only when the push is over. A push can throw after the queue has stored the job, so this asks the queue.
@@ -137,7 +113,7 @@ final class DispatchLock
 					return false;
 				}
 			}
-			return $this->connection->retry()->releaseToken($this->client, $this->name, $this->owner);
+			return $this->release();
 		} catch (Throwable $problem) {
 			// In a destructor, the application may have ended already.
 			rescue(static fn () => report($problem), report: false);
@@ -145,22 +121,6 @@ final class DispatchLock
 		}
 	}
 
-	private function outlast(object $job, int $delay, float $seconds): void
-	{
-		if ($seconds > Extension::MAX_TTL && $this->connection->isSharedWithLaravel()) {
-			$this->connection->extend($this->cachePrefix . $this->name, $this->owner, $seconds);
-			return;
-		}
-		if ($delay > Extension::MAX_TTL) {
-			throw new InvalidArgumentException(sprintf(
-				'The unique job %s is delayed for %d seconds, but its lock can last %d seconds at most. Dispatch it '
-					. 'later, or set its uniqueFor to the number of seconds after which a duplicate may be dispatched',
-				$job::class,
-				$delay,
-				Extension::MAX_TTL,
-			));
-		}
-		$renew = fn (): bool => $this->client->renew($this->name, $this->owner, min($seconds, Extension::MAX_TTL));
-		$this->connection->retry()->call($renew);
-	}
+	/** Releases the lock if it still has this owner. */
+	abstract protected function release(): bool;
 }

@@ -119,7 +119,7 @@ final class UniqueJobs
 		$command = $payload['data']['command'];
 		$name = $this->acquired === [] ? '' : UniqueLock::getKey($command);
 		// A failover queue makes a payload for each connection that it tries.
-		$dispatch = $this->acquired[$name] ?? $this->pushed[$command] ?? null;
+		$dispatch = $this->acquired[$name] ?? $this->pushed[$command] ?? ForeignDispatchLock::of($command);
 		if ($dispatch === null) {
 			$tookNone = self::skipsLock($command, $connection) && $this->wouldKnowOfLock($command, $name);
 			return $tookNone ? [self::FIELD => false] : [];
@@ -139,7 +139,7 @@ final class UniqueJobs
 				$dispatch->holdBack();
 			}
 		}
-		return [self::FIELD => ['name' => $dispatch->name, 'owner' => $dispatch->owner, 'prefix' => $dispatch->cachePrefix]];
+		return $dispatch->payload();
 	}
 
 	public function pushing(object $job, int $delay): void
