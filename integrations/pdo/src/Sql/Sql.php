@@ -145,7 +145,17 @@ final class Sql
 	/** @param array<int, mixed> $options */
 	private static function execute(PDO $pdo, string $sql, array $options): PDOStatement
 	{
-		$statement = $pdo->prepare($sql, $options);
+		// MySQL's driver ignores this attribute among the options, and would need a second round trip.
+		$prepares = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME) === 'mysql'
+			&& !$pdo->getAttribute(PDO::ATTR_EMULATE_PREPARES)
+			&& $pdo->setAttribute(PDO::ATTR_EMULATE_PREPARES, true);
+		try {
+			$statement = $pdo->prepare($sql, $options);
+		} finally {
+			if ($prepares) {
+				$pdo->setAttribute(PDO::ATTR_EMULATE_PREPARES, false);
+			}
+		}
 		if (!$statement instanceof PDOStatement) {
 			throw self::error($pdo->errorInfo());
 		}
