@@ -30,6 +30,43 @@ final class FunctionSearchTest extends StoryTestCase
 	{
 		yield from self::onPostgreSql();
 		yield from self::onMySql();
+		yield from self::byName();
+	}
+
+	private static function byName(): iterable
+	{
+		$many = implode(', ', array_map(static fn (int $n): string => "(SELECT (c$n) FROM (SELECT 1 AS c$n) a) t$n", range(1, 55)));
+		foreach (['pgsql' => '"', 'mysql' => '`'] as $driver => $quote) {
+			$body = $driver === 'pgsql'
+				? 'LANGUAGE plpgsql AS $$ BEGIN WRITE; RETURN 7; END $$'
+				: 'READS SQL DATA BEGIN WRITE; RETURN 7; END';
+			$start = [$driver, 'create the schema east', "other: CREATE FUNCTION east.bump() RETURNS INT $body"];
+			$sources = [
+				'after a comma' => ['v', '(SELECT 1 AS b WHERE 1 = 1) a, v'],
+				'in a join' => ['v', '((SELECT 1 AS b) a JOIN /* c */ east.v ON 1 = 1)'],
+				'in parentheses' => ['v', '(v CROSS JOIN (SELECT 1 AS b) a)'],
+				'with capitals' => ["{$quote}Big$quote", "{$quote}Big$quote"],
+				'with an accent' => ['é', 'é'],
+				'among many names' => ['v', "$many, v"],
+			];
+			foreach ($sources as $title => [$view, $from]) {
+				yield "a view is found $title" => [
+					...$start, "other: CREATE VIEW east.$view AS SELECT east.bump() AS n", 'SWITCH',
+					'query: SELECT 1 FROM redislock_fences LIMIT 1 => 1', 'successor in east',
+					"query: SELECT n FROM $from => rejected", 'committed => 0',
+				];
+			}
+			yield 'a call is looked up in the schema of its function' => [
+				...$start, 'other: CREATE FUNCTION east.outer_one() RETURNS INT ' . ($driver === 'pgsql'
+					? "LANGUAGE plpgsql SET search_path = east AS 'BEGIN RETURN BUMP(); END'"
+					: 'READS SQL DATA RETURN BUMP()'),
+				'read', 'successor', "query: SELECT {$quote}east$quote . OUTER_ONE() => rejected", 'committed => 0',
+			];
+		}
+		yield 'a hidden view is a read in a database without functions' => [
+			'mysql', 'create the schema east', 'other: CREATE VIEW east.report AS SELECT * FROM redislock.writes',
+			self::RESTRICTED, 'SWITCH', 'read', 'successor in east', 'query: SELECT id FROM report WHERE id = 1 => 1',
+		];
 	}
 
 	private static function onPostgreSql(): iterable

@@ -15,40 +15,74 @@ final class QueryNames
 	private const RESERVED =
 		'/^(select|from|where|and|or|not|in|on|as|exists|values|using|when|then|else|union|all)$/D';
 
+	/** The keywords that a table can follow. It can also follow a comma or a parenthesis. */
+	private const BEFORE_TABLE = '/^(from|join|straight_join|table|only|oj)$/D';
+
 	/**
-	 * @param array<string, true> $calls the names before a parenthesis, as the server looks them up
-	 * @param array<string, true> $words all names in lower case, if the text may read from a view
+	 * All names are spelled as the server looks them up.
+	 *
+	 * @param array<string, true> $calls the names before a parenthesis. On MySQL, a qualified one is the name of its
+	 *        database, a zero byte and its own name
+	 * @param array<string, true> $sources the names that may be views, or on PostgreSQL functions that look like columns
 	 * @param bool $hasEscapedName PostgreSQL's U&"..." may spell any name
 	 */
 	private function __construct(
 		public readonly array $calls,
-		public readonly array $words,
+		public readonly array $sources,
 		public readonly bool $hasEscapedName,
 	) {
 	}
 
 	public static function inQuery(SqlText $text): self
 	{
+		$isMySql = $text->driver === 'mysql';
 		$calls = [];
+		$sources = [];
 		$words = [];
-		foreach ($text->names() as [$spelling, $isQualified, $isCalled]) {
-			$quote = ['"' => '"', '`' => '`', '[' => ']'][$spelling[0]] ?? null;
-			$name = $quote === null ? $spelling : str_replace("$quote$quote", $quote, substr($spelling, 1, -1));
-			$words[strtolower($name)] = true;
-			if ($isCalled && ($quote !== null || $isQualified || preg_match(self::RESERVED, strtolower($name)) === 0)) {
-				$calls[$quote === null ? $text->folded($name) : $name] = true;
+		$expectsTable = false;
+		$isSource = false;
+		foreach ($text->names() as [$spelling, $qualifier, $isCalled, $beginsItem]) {
+			$name = self::unquoted($spelling);
+			$isQuoted = $name !== $spelling;
+			$folded = $isQuoted ? $name : $text->folded($name);
+			$word = strtolower($spelling);
+			$isName = !in_array($qualifier, [null, ''], true) || preg_match(self::RESERVED, $word) === 0;
+			if ($isCalled && $isName) {
+				$calls[$isMySql && $qualifier !== null ? self::unquoted($qualifier) . "\0$folded" : $folded] = true;
 			}
+			$isSource = $expectsTable || ($qualifier !== null && ($isSource || !$isMySql))
+				|| ($beginsItem && (isset($words['from']) || isset($words['table'])));
+			if ($isSource && $isName) {
+				$sources[$isMySql ? $name : $folded] = true;
+			}
+			// A byte above 127 may be white space.
+			$expectsTable = preg_match(self::BEFORE_TABLE, $word) === 1 || ($isSource && ord($word) > 127);
+			$words[$word] = true;
 		}
 		$hasEscapedName = isset($words['u']) && $text->has('\b[uU]&"')
 			&& (isset($words['uescape']) || str_contains($text->sql, '\\'));
-		return new self($calls, isset($words['from']) || isset($words['table']) ? $words : [], $hasEscapedName);
+		return new self($calls, isset($words['from']) || isset($words['table']) ? $sources : [], $hasEscapedName);
 	}
 
-	/** Also looks into literals, which a function may run, and whose ends MySQL does not show reliably. */
-	public static function inCode(string $code, string $driver): self
+	/**
+	 * Also looks into literals, which a function may run, and whose ends MySQL does not show reliably.
+	 *
+	 * @param string|null $database on MySQL: the one in which the code's calls are looked up, if not the current one
+	 */
+	public static function inCode(string $code, string $driver, ?string $database = null): self
 	{
 		$outside = self::inQuery(new SqlText($code, $driver, hasEscapes: $driver === 'mysql'));
 		$inside = self::inQuery(new SqlText(str_replace(["'", '$$'], ' ', $code), $driver, hasEscapes: false));
-		return new self($outside->calls + $inside->calls, $outside->words + $inside->words, $outside->hasEscapedName);
+		$calls = [];
+		foreach ($outside->calls + $inside->calls as $call => $_) {
+			$calls[$database === null || str_contains("$call", "\0") ? $call : "$database\0$call"] = true;
+		}
+		return new self($calls, $outside->sources + $inside->sources, $outside->hasEscapedName);
+	}
+
+	private static function unquoted(string $spelling): string
+	{
+		$quote = ['"' => '"', '`' => '`', '[' => ']'][$spelling[0] ?? ''] ?? null;
+		return $quote === null ? $spelling : str_replace("$quote$quote", $quote, substr($spelling, 1, -1));
 	}
 }

@@ -36,6 +36,15 @@ final class SqlText
 		(?(DEFINE) (?<for> for (?![\w$\x80-\xff]) ) (?<parentheses> \( (?: [^()]++ | (?&parentheses) )*+ \) ) ) ~x
 		REGEX;
 
+	/** What a query builder writes into the text, and so changes from one query to the next. */
+	private const LISTS = '(?<=[ ]) (?i: in [ ] \( \K [\d?] [\d?, ]*+ (?=\)) | (?:limit|offset) [ ] \K \d++ (?![^ )]) )';
+
+	/** A longer text is not worth a copy. */
+	private const BYTES_TO_SHORTEN = 1 << 20;
+
+	/** @var array<string, string> the patterns of withoutLists(), by driver */
+	private static array $lists = [];
+
 	/** @var array<string, Tokens> those of sessions with the usual settings */
 	private static array $usual = [];
 
@@ -46,7 +55,7 @@ final class SqlText
 	/** @param bool $hasEscapes whether a backslash escapes in a literal */
 	public function __construct(
 		public readonly string $sql,
-		private readonly string $driver,
+		public readonly string $driver,
 		private readonly bool $hasEscapes,
 		private readonly ?Syntax $syntax = null,
 	) {
@@ -68,6 +77,22 @@ final class SqlText
 			$blanks['\\"'] = '  ';
 		}
 		return new self(str_contains($sql, '\\') ? strtr($sql, $blanks) : $sql, $driver, hasEscapes: false);
+	}
+
+	/**
+	 * Replaces each list of IDs, limit and offset with "?", so that all eager loads of a relation have one text. That
+	 * changes no keyword and no name. A script stays as it is, because its check is added to its text.
+	 *
+	 * @param string $sql a text without backslashes
+	 */
+	public static function withoutLists(string $sql, string $driver): string
+	{
+		if (strlen($sql) > self::BYTES_TO_SHORTEN || str_contains($sql, ';')) {
+			return $sql;
+		}
+		self::$lists[$driver] ??=
+			'~' . self::LISTS . '| (?:' . (new self('', $driver, hasEscapes: false))->notKeywords . ') (*SKIP)(*FAIL) ~xs';
+		return preg_replace(self::$lists[$driver], '?', $sql) ?? $sql;
 	}
 
 	/**
@@ -153,7 +178,12 @@ final class SqlText
 			|| ($this->syntax?->hasHighSpaces && $this->has('--[\x80-\xff]'));
 	}
 
-	/** @return Generator<array{string, bool, bool}> each name, whether a dot precedes it, and whether it is called */
+	/**
+	 * Returns each name, its qualifier, whether it is called, and whether it may begin an item of a list.
+	 *
+	 * @return Generator<array{string, string|null, bool, bool}> the qualifier is the name before its dot. It is null
+	 *         without a dot, and empty if we cannot tell
+	 */
 	public function names(): Generator
 	{
 		$gap = $this->tokens->gap;
@@ -162,19 +192,28 @@ final class SqlText
 		$pattern = "~ (?: $number (?: e[-+]?\\d++ )?+ | (?=[e\$]) (?:$this->notKeywords) ) (*SKIP)(*FAIL)"
 			. "| (?<dot> \\. (?!\\d++(?:e[-+]?\\d|\\b)) $gap*+ )?"
 			. " (?<name> {$this->tokens->name} ) (?<call> (?= $gap*+ \\( ) )?"
-			. "| (?:$this->notKeywords) (*SKIP)(*FAIL) ~xsi";
+			. "| (?:$this->notKeywords) (*SKIP)(*FAIL) | [,(] ~xsi";
 		$flags = PREG_OFFSET_CAPTURE | PREG_UNMATCHED_AS_NULL;
+		$name = '';
+		$beginsItem = false;
 		for ($at = 0; ($found = preg_match($pattern, $this->sql, $match, $flags, $at)) === 1;) {
-			$name = (string) $match['name'][0];
+			if ($match['name'][0] === null) {
+				$at = $match[0][1] + 1;
+				$beginsItem = true;
+				continue;
+			}
+			$qualifier = $match['dot'][0] === null ? null : $name;
+			$name = $match['name'][0];
 			$at = $match['name'][1] + strlen($name);
 			// PostgreSQL reads "(x).f" as "f(x)". A comment or white space before the dot may follow a parenthesis.
 			$isField = $this->driver === 'pgsql' && $match['dot'][0] !== null
 				&& strspn($this->sql, ")]/ \t\r\n\f\v", $match['dot'][1] - 1, 1) === 1;
-			yield [$name, $match['dot'][0] !== null, $isField || $match['call'][0] !== null];
+			yield [$name, $qualifier, $isField || $match['call'][0] !== null, $beginsItem];
+			$beginsItem = false;
 			if ($this->syntax?->hasHighSpaces && preg_match('/[\x80-\xff]/', $name) === 1) {
 				// Any of these bytes may be white space.
 				foreach (preg_split('/[\x80-\xff]++/', $name, flags: PREG_SPLIT_NO_EMPTY) ?: [] as $piece) {
-					yield [$piece, false, $match['call'][0] !== null];
+					yield [$piece, '', $match['call'][0] !== null, true];
 				}
 			}
 		}

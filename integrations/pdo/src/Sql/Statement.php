@@ -148,6 +148,9 @@ final class Statement
 	/** For a text that every session reads alike. */
 	private static function cached(string $sql, string $driver): self
 	{
+		if (!isset(self::$cache[$driver][$sql])) {
+			$sql = SqlText::withoutLists($sql, $driver);
+		}
 		if (strlen($sql) > self::CACHED_BYTES) {
 			return new self($sql, $driver);
 		}

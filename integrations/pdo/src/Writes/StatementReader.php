@@ -102,7 +102,7 @@ final class StatementReader
 		$this->setTransaction = null;
 		if ($this->searchTakesSnapshot() && !$this->status->isOpen()) {
 			$this->enter($scope ?? $this->scope?->get());
-			$this->functions->loadViews();
+			$this->functions->loadAllViews();
 		}
 	}
 

@@ -22,8 +22,11 @@ final class StoredFunctions
 
 	private const NAMES_TO_KEEP = 2000;
 
-	/** @var array<string, list<string>>|null the names of Catalogue::views(), by their lower case */
-	private ?array $views = null;
+	/** @var array<string, array<string, string>> the results of Catalogue::views(), by their lower case */
+	private array $views = [];
+
+	/** @var array<string, true>|null the names about which we have asked it, or null if $views is complete */
+	private ?array $asked = [];
 
 	/** @var array<string, true> names that have no stored code, such as keywords and built-in functions */
 	private array $plain = [];
@@ -32,6 +35,8 @@ final class StoredFunctions
 	private array $effects = [];
 
 	private ?bool $isReadable = null;
+
+	private ?bool $hasFunctions = null;
 
 	private int $expiresAt = 0;
 
@@ -42,7 +47,7 @@ final class StoredFunctions
 	public function nextJob(): void
 	{
 		$this->effects = [];
-		if (hrtime()[0] >= $this->expiresAt || count($this->plain) > self::NAMES_TO_KEEP) {
+		if (hrtime()[0] >= $this->expiresAt || count($this->plain) + count($this->asked ?? []) > self::NAMES_TO_KEEP) {
 			$this->forget();
 		}
 	}
@@ -50,7 +55,9 @@ final class StoredFunctions
 	public function forget(): void
 	{
 		$this->isReadable = null;
-		$this->views = null;
+		$this->hasFunctions = null;
+		$this->views = [];
+		$this->asked = [];
 		$this->plain = [];
 		$this->effects = [];
 		$this->expiresAt = hrtime()[0] + self::SECONDS_TO_KEEP;
@@ -62,7 +69,7 @@ final class StoredFunctions
 		if ($names->hasEscapedName) {
 			return CallEffect::Writes;
 		}
-		if ($this->views === null && $names->words !== []) {
+		if ($this->unknown($names->sources) !== []) {
 			return null;
 		}
 		$candidates = $this->candidates($names);
@@ -71,9 +78,7 @@ final class StoredFunctions
 
 	public function effect(QueryNames $names): CallEffect
 	{
-		if ($names->words !== []) {
-			$this->loadViews();
-		}
+		$this->findViews($names->sources);
 		$effect = $this->knownEffect($names);
 		if ($effect === null) {
 			$candidates = $this->candidates($names);
@@ -108,16 +113,21 @@ final class StoredFunctions
 			}
 			// No rollback undoes what these write.
 			$needsCheckFirst = $needsCheckFirst || preg_grep('/^(setval$|dblink)/', $functions) !== [];
-			$this->loadViews();
-			$functions = [];
-			$views = [];
-			foreach ($rows as [$code, $mayWrite, $isView]) {
+			$used = [];
+			$sources = [];
+			foreach ($rows as [$code, $mayWrite, $isView, $database]) {
 				$hasFunction = $hasFunction || !$isView;
 				$hasHiddenView = $hasHiddenView || ($isView && $code === '');
-				$names = QueryNames::inCode($code, $this->raw->driver);
+				$names = $used[] = QueryNames::inCode($code, $this->raw->driver, $database);
+				$sources += $names->sources;
 				$writes = $writes || $names->hasEscapedName
 					|| ($mayWrite && StoredCode::mayWrite($code, $this->raw->driver));
 				$needsCheckFirst = $needsCheckFirst || StoredCode::hindersCheck($code, $this->raw->driver);
+			}
+			$this->findViews($sources);
+			$functions = [];
+			$views = [];
+			foreach ($used as $names) {
 				[$called, $read] = $this->candidates($names);
 				$functions = [...$functions, ...$called];
 				$views = [...$views, ...$read];
@@ -125,11 +135,14 @@ final class StoredFunctions
 			$functions = array_values(array_diff(array_unique($functions), $askedFunctions));
 			$views = array_values(array_diff(array_unique($views), $askedViews));
 		}
+		// A view whose code is hidden is harmless if there is no function that it could call.
+		$hasHiddenView = $hasHiddenView && ($this->hasFunctions ??= Catalogue::hasFunctionsOnMySql($this->raw->pdo()));
 		if (!$hasFunction && !$hasHiddenView && !$writes) {
 			// Spare the next jobs this search, which reads the view of every tenant that has one with such a name.
 			$this->plain += array_fill_keys($askedFunctions, true);
-			$others = static fn (array $spellings): array => array_values(array_diff($spellings, $askedViews));
-			$this->views = $askedViews === [] ? $this->views : array_map($others, $this->views ?? []);
+			foreach ($askedViews as $view) {
+				unset($this->views[strtolower($view)][$view]);
+			}
 		}
 		return match (true) {
 			!$writes => $hasHiddenView ? CallEffect::HiddenView : CallEffect::Reads,
@@ -141,24 +154,52 @@ final class StoredFunctions
 	/** @return array{list<string>, list<string>} the functions and the views that need a closer look */
 	private function candidates(QueryNames $names): array
 	{
-		// Go through the query's words, because a database can have thousands of views.
 		$views = [];
-		foreach (array_intersect_key($names->words, $this->views ?? []) as $word => $_) {
-			array_push($views, ...$this->views[$word] ?? []);
+		foreach ($this->views === [] ? [] : $names->sources as $name => $_) {
+			array_push($views, ...array_values($this->views[strtolower("$name")] ?? []));
 		}
 		$calls = array_diff_key($names->calls, $this->plain);
 		return [$calls === [] ? [] : array_map(strval(...), array_keys($calls)), $views];
 	}
 
-	public function loadViews(): void
+	/** For a transaction of MySQL, in which we cannot ask by name. */
+	public function loadAllViews(): void
 	{
-		if ($this->views === null) {
-			$views = [];
-			foreach ($this->isReadable() ? Catalogue::views($this->raw->pdo()) : [] as $view) {
-				$views[strtolower($view)][] = $view;
-			}
-			$this->views = $views;
+		if ($this->asked !== null) {
+			$this->addViews(Catalogue::allViewsOfMySql($this->raw->pdo()), isComplete: true);
 		}
+	}
+
+	/** @param array<string, true> $names */
+	private function findViews(array $names): void
+	{
+		$unknown = $this->unknown($names);
+		if ($unknown !== []) {
+			$list = array_map(strval(...), array_keys($unknown));
+			[$views, $isComplete] = $this->isReadable() ? Catalogue::views($this->raw->pdo(), $list) : [[], true];
+			$this->asked = $unknown + ($this->asked ?? []);
+			$this->addViews($views, $isComplete);
+		}
+	}
+
+	/** @param list<string> $views */
+	private function addViews(array $views, bool $isComplete): void
+	{
+		foreach ($views as $view) {
+			$this->views[strtolower($view)][$view] = $view;
+		}
+		if ($isComplete) {
+			$this->asked = null;
+		}
+	}
+
+	/**
+	 * @param array<string, true> $names
+	 * @return array<string, true> those that only the database can tell from views
+	 */
+	private function unknown(array $names): array
+	{
+		return $this->asked === null ? [] : array_diff_key($names, $this->asked);
 	}
 
 	private function isReadable(): bool
