@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Jobs;
 
 use Closure;
+use Illuminate\Database\QueryException;
 use Illuminate\Queue\Jobs\Job;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Facades\Config;
@@ -25,6 +26,7 @@ use RedisLock\Laravel\Reload\MissingModel;
 use RedisLock\Laravel\Reload\QueuedModels;
 use RedisLock\Laravel\Reload\UnreachableOrigin;
 use RedisLock\Laravel\Requeueing\Contention;
+use RedisLock\Pdo\CannotFenceException;
 
 /**
  * One pass of a job through Fenced. It adds the job's queue and its models to a LockedRun.
@@ -69,11 +71,7 @@ final class Delivery
 			if (!$this->acquire($run, $admission) || $admission->settleIfDone() !== null) {
 				return null;
 			}
-			$job = $this->job;
-			$running = $this->caller->job;
-			$hasWaited = $admission->hasWaited;
-			$code = static fn (): mixed => QueuedModels::reload($job, $running, $hasWaited) ?? $next($job);
-			$result = $run->fence($code, checksTable: true);
+			$result = $run->fence(fn (): mixed => $this->prepareJob($run, $admission) ?? $next($this->job));
 			if ($result instanceof MissingModel || $result instanceof UnreachableOrigin) {
 				$admission->settleWithoutReload($result);
 				return null;
@@ -86,6 +84,20 @@ final class Delivery
 		} finally {
 			$run->release($hold);
 		}
+	}
+
+	/** Returns null if the job can start. The reload comes first, because its claim proves that the table is there. */
+	private function prepareJob(LockedRun $run, Admission $admission): MissingModel|UnreachableOrigin|null
+	{
+		try {
+			$obstacle = QueuedModels::reload($this->job, $this->caller->job, $admission->hasWaited);
+		} catch (QueryException $problem) {
+			throw $problem->getPrevious() instanceof CannotFenceException ? $problem->getPrevious() : $problem;
+		}
+		if ($obstacle === null) {
+			$run->requireTable();
+		}
+		return $obstacle;
 	}
 
 	/** @param array<mixed> $payload that of the entry */

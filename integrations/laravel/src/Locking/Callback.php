@@ -88,8 +88,13 @@ final class Callback
 	private function fence(LockedRun $run, Terms $terms): mixed
 	{
 		try {
-			// A callback that asks for fenced writes has no retry, and would pay for the check in each request.
-			return $run->fence($this(...), checksTable: $terms->fencesByDefault());
+			return $run->fence(function () use ($run, $terms): mixed {
+				// A callback that asks for fenced writes has no retry, and would pay for the check in each request.
+				if ($terms->fencesByDefault()) {
+					$run->requireTable();
+				}
+				return $this();
+			});
 		} catch (NotAcquiredException | FailureException $problem) {
 			Callbacks::warnOfInnerLock($this->label, $run->claim, $problem, Reporter::warn(...));
 			throw $problem;

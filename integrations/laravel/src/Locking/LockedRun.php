@@ -24,6 +24,7 @@ use RedisLock\Laravel\Writes\DefaultFence;
 use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\Laravel\Writes\OldSnapshot;
 use RedisLock\Laravel\Writes\SideSession;
+use RedisLock\Laravel\Writes\SpareSession;
 use RedisLock\Laravel\Writes\TableAccess;
 use RedisLock\Laravel\Writes\UnfencedWrites;
 use RedisLock\Pdo\Table\Claim;
@@ -121,10 +122,8 @@ final class LockedRun
 	/**
 	 * Runs the code under the acquired lock. From the outside in, it has the fence, the checks of its writes, and the
 	 * checkpoints.
-	 *
-	 * @param bool $checksTable whether a missing fence table stops the work before it begins
 	 */
-	public function fence(Closure $code, bool $checksTable): mixed
+	public function fence(Closure $code): mixed
 	{
 		$run = fn (): mixed => $this->guarded->run($code, $this->grace, $this->plan->loginEvery(), $this->reacquisition);
 		if ($this->terms->limit === null) {
@@ -141,13 +140,23 @@ final class LockedRun
 		if ($this->terms->fencesByDefault()) {
 			DefaultFence::add($claim);
 		}
-		$checked = function () use ($claim, $run, $checksTable): mixed {
-			if ($checksTable) {
-				$this->requireTable();
-			}
-			return UnfinishedWork::checkJob($this->work->holder(), $claim, $run);
-		};
+		$checked = fn (): mixed => UnfinishedWork::checkJob($this->work->holder(), $claim, $run);
 		return FencedWrites::job($claim, $this->connections, $checked, $this->work->isSettled(...));
+	}
+
+	/**
+	 * Stops the work before its first step if the fence table is missing. Call it inside fence(), after the reload, whose
+	 * claim is proof enough. Only the default connection is checked, because the others may not lead to their tenant yet.
+	 */
+	public function requireTable(): void
+	{
+		// A test may have no database at all.
+		if ($this->connections !== [] && !Environment::isTest()) {
+			$name = (string) (Config::getFacadeRoot()->get('database')['default'] ?? '');
+			if (in_array($name, $this->connections, true)) {
+				TableAccess::require($name, $this->terms->fencesByDefault());
+			}
+		}
 	}
 
 	/** Whether a LostException for this lock was thrown into the work, which may have replaced it with its own. */
@@ -159,6 +168,7 @@ final class LockedRun
 	/** @param float $minHold as for GuardedMutex::release() */
 	public function release(float $minHold): void
 	{
+		SpareSession::close();
 		$this->reacquisition?->end();
 		$minHold = $this->reacquisition?->minHold($minHold) ?? $minHold;
 		try {
@@ -204,17 +214,5 @@ final class LockedRun
 			$this->store?->retry(afterWork: true),
 			$this->work->kind,
 		) || $hasLapsed;
-	}
-
-	/** Only the default connection is checked, because the others may not lead to their tenant yet. */
-	private function requireTable(): void
-	{
-		// A test may have no database at all.
-		if (!Environment::isTest()) {
-			$name = (string) (Config::getFacadeRoot()->get('database')['default'] ?? '');
-			if (in_array($name, $this->connections, true)) {
-				TableAccess::require($name, $this->terms->fencesByDefault());
-			}
-		}
 	}
 }

@@ -11,8 +11,9 @@ use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Sql\Glance;
 use RedisLock\Pdo\Sql\Statement;
 use RedisLock\Pdo\Sql\StatementKind;
+use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Table\Claim;
-use RedisLock\Pdo\Table\RawConnection;
+use RedisLock\Pdo\Writes\FencedConnection;
 use RedisLock\Pdo\Writes\Scope;
 use WeakMap;
 use WeakReference;
@@ -34,7 +35,7 @@ final class DefaultFence
 	private bool $hasSwitchedSchema = false;
 
 	/** @param WeakReference<Connection> $db */
-	public function __construct(private readonly WeakReference $db, private readonly RawConnection $raw)
+	public function __construct(private readonly WeakReference $db, private readonly FencedConnection $session)
 	{
 	}
 
@@ -45,11 +46,11 @@ final class DefaultFence
 		self::$claims[$claim] = true;
 	}
 
-	/** As TableProbe::obstacle(). */
+	/** As TableProbe::obstacle(), which is not needed once the running locks have claimed. */
 	public function obstacle(): ?CannotFenceException
 	{
 		$db = $this->db->get();
-		$obstacle = $db === null ? null : TableProbe::obstacle($db, $this->raw);
+		$obstacle = $db === null || $this->session->hasClaimed() ? null : TableProbe::obstacle($db, $this->session->raw);
 		$this->canClaim = $obstacle === null;
 		return $obstacle;
 	}
@@ -64,13 +65,14 @@ final class DefaultFence
 		if ($db === null || !self::appliesTo($db)) {
 			return true;
 		}
-		$statement = Statement::of($sql, $this->raw->pdo());
+		$statement = Statement::of($sql, $this->session->raw->pdo());
 		if ($statement->changesSchema() && !$statement->isScript()) {
 			$this->hasSwitchedSchema = true;
 			$this->canClaim = null;
 			return true;
 		}
 		if ($this->canClaim === null && $this->mayClaim($statement)) {
+			$this->tryClaim($statement);
 			try {
 				$obstacle = $this->obstacle();
 			} catch (PDOException) {
@@ -97,6 +99,21 @@ final class DefaultFence
 		}
 	}
 
+	/** The statement would claim anyway, and a claim that succeeds spares us the probe. */
+	private function tryClaim(Statement $statement): void
+	{
+		try {
+			$this->session->claimAhead($statement);
+		} catch (CannotFenceException | StaleFenceException) {
+			// If the probe finds no obstacle, the statement's own claim is refused in the same way.
+			return;
+		} catch (PDOException $problem) {
+			if (!TableProbe::isDenied($problem, $this->session->raw)) {
+				throw $this->session->explain($problem);
+			}
+		}
+	}
+
 	private static function appliesTo(Connection $db): bool
 	{
 		$claims = Scope::claimsOn(ConnectionName::of($db));
@@ -112,6 +129,6 @@ final class DefaultFence
 	private function mayClaim(Statement $statement): bool
 	{
 		return !in_array($statement->kind, [StatementKind::Commit, StatementKind::Rollback], true)
-			&& !($statement->precedesSnapshot() && $this->raw->inTransaction());
+			&& !($statement->precedesSnapshot() && $this->session->raw->inTransaction());
 	}
 }

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Writes;
 
+use Closure;
 use Illuminate\Database\Connection;
 use Illuminate\Database\DatabaseManager;
 use Illuminate\Support\Facades\Config;
@@ -11,8 +12,10 @@ use Illuminate\Support\Facades\DB;
 use InvalidArgumentException;
 use PDO;
 use PDOException;
+use PDOStatement;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Table\RawConnection;
 use ReflectionMethod;
 
 /**
@@ -83,7 +86,17 @@ final class TableAccess
 		}
 		$db = (new ReflectionMethod(DatabaseManager::class, 'makeConnection'))->invoke($manager, $name);
 		try {
-			return self::check($db, isByDefault: true);
+			$connect = $db->getRawPdo();
+			if (!$connect instanceof Closure || in_array($db, DatabaseConnections::open(), true)) {
+				return self::check($db, isByDefault: true);
+			}
+			// Leave no FencedConnection on this session, because it would belong to the wrong connection.
+			$pdo = $db->getPdo();
+			$isUsable = self::canUseTable($db, $pdo);
+			if ($isUsable) {
+				SpareSession::keep($pdo, $connect);
+			}
+			return $isUsable;
 		} catch (CannotFenceException) {
 			return false;
 		} finally {
@@ -92,5 +105,14 @@ final class TableAccess
 				$db->disconnect();
 			}
 		}
+	}
+
+	/** If not, check() has the reason. */
+	private static function canUseTable(Connection $db, mixed $pdo): bool
+	{
+		return $pdo instanceof PDO
+			&& in_array($pdo->getAttribute(PDO::ATTR_DRIVER_NAME), PdoSwitch::DRIVERS, true)
+			&& $pdo->getAttribute(PDO::ATTR_STATEMENT_CLASS)[0] === PDOStatement::class
+			&& TableProbe::obstacle($db, new RawConnection($pdo, Databases::fenceTable($db), '')) === null;
 	}
 }

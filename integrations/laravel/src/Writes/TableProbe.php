@@ -46,14 +46,18 @@ final class TableProbe
 		}
 	}
 
+	public static function isDenied(PDOException $problem, RawConnection $raw): bool
+	{
+		return in_array($problem->errorInfo[$raw->driver === 'pgsql' ? 0 : 1] ?? null, self::DENIED[$raw->driver], true);
+	}
+
 	private static function explain(PDOException $problem, RawConnection $raw, string $table): CannotFenceException
 	{
 		$explained = $raw->missingOr($problem);
 		if ($explained instanceof CannotFenceException) {
 			return $explained;
 		}
-		$code = $problem->errorInfo[$raw->driver === 'pgsql' ? 0 : 1] ?? null;
-		if (!in_array($code, self::DENIED[$raw->driver], true)) {
+		if (!self::isDenied($problem, $raw)) {
 			throw $problem;
 		}
 		return new CannotFenceException(
