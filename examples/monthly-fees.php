@@ -2,17 +2,17 @@
 
 /*
  * Charges each wallet once for a month, even if the command is killed and run again.
- * All other code that changes a wallet must use the same lock name and FenceGuard.
+ * All other code that changes a wallet must use the same lock name.
  *
  * Run it in the folder of an application that has installed redislock/pdo.
  */
 
 declare(strict_types=1);
 
-use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Fenced;
 use RedisLock\Pdo\Schema;
 
-if (!class_exists(FenceGuard::class)) {
+if (!class_exists(Fenced::class)) {
 	require getcwd() . '/vendor/autoload.php';
 }
 
@@ -28,7 +28,7 @@ function charge_fees(PDO $db, string $month): array
 	if (preg_match('/^\d{4}-(0[1-9]|1[0-2])$/D', $month) !== 1) {
 		throw new InvalidArgumentException('the month must look like 2027-01');
 	}
-	$guard = new FenceGuard($db);
+	$fenced = new Fenced($db);
 	$failed = [];
 	$ids = $db->prepare('SELECT id FROM wallet ORDER BY id');
 	$ids->execute();
@@ -42,8 +42,7 @@ function charge_fees(PDO $db, string $month): array
 			}
 		};
 		try {
-			$chargeOnce = fn (int $fence) => $guard->once("wallet:$id", $fence, "fee:$month:$id", $charge);
-			(new RedisLock("wallet:$id"))->synchronized($chargeOnce, wait: 2.0);
+			$fenced->run("wallet:$id", fn () => $fenced->once("fee:$month:$id", $charge), wait: 2.0);
 		} catch (RedisLock\FailureException $e) {
 			throw $e; // Redis is down, so every further wallet would fail too
 		} catch (Exception $e) {

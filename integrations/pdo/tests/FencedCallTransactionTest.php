@@ -156,7 +156,8 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 	#[TestWith(['single statements'])]
 	public function testOtherSettingsOfMySqlGiveTheSameResults(array|string $attributes): void
 	{
-		$this->open('mysql', is_array($attributes) ? $attributes : [Server::mySqlAttribute('MULTI_STATEMENTS') => false]);
+		$singleStatements = [Server::mySqlAttribute('MULTI_STATEMENTS') => false];
+		$this->open('mysql', is_array($attributes) ? $attributes : $singleStatements);
 		$this->fenced->each('a', [1, 2], fn (int $amount) => $this->add($amount));
 		$work = fn () => $this->add(between: $this->takeOver(...));
 		$this->assertThrows(StaleFenceException::class, 'stale', fn () => $this->fenced->run('a', $work));
@@ -175,7 +176,8 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 		};
 		$this->assertThrows(DomainException::class, '', fn () => $this->fenced->run('a', $work));
 		$unread->closeCursor();
-		$this->assertThrows(CannotFenceException::class, 'closeCursor()', fn () => $this->fenced->run('a', $this->add(...)));
+		$next = fn () => $this->fenced->run('a', $this->add(...));
+		$this->assertThrows(CannotFenceException::class, 'closeCursor()', $next);
 		$this->assertUsableWith(0);
 	}
 

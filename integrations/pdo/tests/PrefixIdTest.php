@@ -12,7 +12,9 @@ use RedisLock\Pdo\Writes\UnfinishedException;
 /** An ID whose value is missing runs once, like any other, but its duplicates do not pass for finished work. */
 final class PrefixIdTest extends TestCase
 {
-	private const PREFIXES = ['payment:', 'shop:payment:', 'payment::', 'v2:Payment_Event:', 'payment-', 'orders/', 'pay_'];
+	private const PREFIXES = [
+		'payment:', 'shop:payment:', 'payment::', 'v2:Payment_Event:', 'payment-', 'orders/', 'pay_',
+	];
 
 	private const COMPLETE = [
 		'payment:7', 'invoice:7:', 'invoice:7::eu', 'backfill-totals', 'evt_aBc_', 'xQzR-', 'day:2027-01-05T10:',
@@ -27,7 +29,7 @@ final class PrefixIdTest extends TestCase
 			try {
 				$this->assertFalse($guard->once('a', 5, $id, fn () => $this->fail("$id has run twice")));
 			} catch (UnfinishedException $problem) {
-				$this->assertStringContainsString("\"$id\", and this call has not done its work", $problem->getMessage());
+				$this->assertStringContainsString("\"$id\", and this call has not done", $problem->getMessage());
 				$refused[] = $id;
 			}
 		}

@@ -2,7 +2,9 @@
 /* The database of the demo, and the ways in which its workers show their fences to it. */
 declare(strict_types=1);
 
-require_once __DIR__ . '/../../../examples/transfer.php';
+require_once __DIR__ . '/by_hand.php';
+require_once __DIR__ . '/ObservedConnection.php';
+require_once __DIR__ . '/ObservedStatement.php';
 
 spl_autoload_register(static function (string $class): void {
 	if (str_starts_with($class, 'RedisLock\\Pdo\\')) {
@@ -22,7 +24,7 @@ function connect(string $dsn, ?string $level = null): PDO
 		// PHP 8.4 has given the attribute a new name, and 8.5 complains of the old one.
 		$options[class_exists(Pdo\Mysql::class) ? Pdo\Mysql::ATTR_FOUND_ROWS : PDO::MYSQL_ATTR_FOUND_ROWS] = true;
 	}
-	$db = new PDO($dsn, null, null, $options);
+	$db = new RedisLock\Tests\Chaos\ObservedConnection($dsn, $options);
 	// Nobody is stopped for so long, so every wait for a row ends because the other transaction goes on.
 	$db->exec(match ($driver) {
 		'pgsql' => "SET lock_timeout = '10s'",
@@ -55,7 +57,7 @@ function open_accounts(PDO $db, int $count): void
 	}
 }
 
-/** The ways to show fences to the database: row (a column of the row), guard (the package redislock/pdo), none. */
+/** The ways to show fences to the database by hand: row (a column of the row), guard (FenceGuard), none. */
 function fencing(string $way): callable
 {
 	return match ($way) {

@@ -65,7 +65,7 @@ function check_bank(array $tries, array $entries, array $balances, int $opening)
 		$isThere = ($written[$id] ?? null) === $fences;
 		if (($outcome === 'done' && !$isThere) || ($outcome === 'done before' && !isset($written[$id]))) {
 			$wrong[] = "lost write: $try was told \"$outcome\", but the transfer was not saved";
-		} elseif (in_array($outcome, ['late', 'busy', 'done before', 'no money'], true) && $isThere) {
+		} elseif (in_array($outcome, ['late', 'taken', 'busy', 'done before', 'no money'], true) && $isThere) {
 			$wrong[] = "ghost: $try was told \"$outcome\", but its write was saved";
 		}
 		foreach ($fences as $account => $fence) {

@@ -2,7 +2,7 @@
 /*
  * scripts/demo says what this is. It starts this program with the database in the environment.
  *
- *   php run.php [--database=…] [--fences=row|guard] [--seconds=N] [--faults] [--seed=N]
+ *   php run.php [--database=…] [--fences=call|row|guard] [--seconds=N] [--faults] [--seed=N]
  */
 declare(strict_types=1);
 
@@ -22,6 +22,7 @@ const DESCRIPTIONS = [
 	'no money' => 'declined for insufficient funds',
 	'busy' => 'timed out waiting for a lock',
 	'late' => 'rejected by the database because the worker had lost its lock',
+	'taken' => 'rolled back because Redis had issued a newer fencing token',
 	'killed' => 'cut short because the worker was killed',
 	'database failed' => 'failed with a database error',
 	'UncertainException' => 'received no reply from Redis in time (UncertainException)',
@@ -48,7 +49,7 @@ function harmful_orders(string $dsn, RedisLock\Client $locks, callable $claim, b
 				Fiber::suspend();
 				return ($asked++ === 0 && !$beforeReading) || $claim($db, $fences);
 			};
-			$workers[$name] = new Fiber(static fn () => transfer(connect($dsn), $locks, $name, 'a1', 'a2', 1000, $lease, null, $halting));
+			$workers[$name] = new Fiber(static fn () => transfer_by_hand(connect($dsn), $locks, $name, 'a1', 'a2', 1000, $lease, null, $halting));
 			$workers[$name]->start();
 			unset($asked);
 		}
@@ -137,7 +138,7 @@ foreach ([SIGINT, SIGTERM, SIGHUP] as $signal) {
 	pcntl_signal($signal, static fn (int $signal) => exit(128 + $signal));
 }
 $options = getopt('', ['database:', 'fences:', 'seconds:', 'faults', 'seed:'])
-	+ ['database' => 'sqlite', 'fences' => 'row', 'seconds' => '8', 'seed' => (int) (getenv('TEST_SEED') ?: 1)];
+	+ ['database' => 'sqlite', 'fences' => 'call', 'seconds' => '8', 'seed' => (int) (getenv('TEST_SEED') ?: 1)];
 $folder = (string) getenv('REDISLOCK_DATABASE_FOLDER');
 $dsn = $options['database'] === 'sqlite' ? "sqlite:$folder/bank.sqlite" : (string) getenv('REDISLOCK_' . strtoupper($options['database']) . '_DSN');
 $all = isset($options['faults']);
@@ -148,9 +149,10 @@ $proxy = FaultProxy::before($redis->server);
 $wrong = checker_test();
 
 $locks = $redis->server->client('orders:');
+$byHand = fencing($options['fences'] === 'call' ? 'guard' : $options['fences']);
 $orders = [
-	'Fencing token checked before reading and when writing' => [harmful_orders($dsn, $locks, fencing($options['fences'])), []],
-	'Fencing token checked only when writing' => [harmful_orders($dsn, $locks, fencing($options['fences']), false), ['LNLN', 'NLLN']],
+	'Fencing token checked before reading and when writing' => [harmful_orders($dsn, $locks, $byHand), []],
+	'Fencing token checked only when writing' => [harmful_orders($dsn, $locks, $byHand, false), ['LNLN', 'NLLN']],
 	'Lock without a fencing token' => [harmful_orders($dsn, $locks, fencing('none')), ['LNLN', 'LNNL', 'NLLN', 'NLNL']],
 ];
 echo "Part 1: A worker's lock expires while it is still running, and a second worker takes over.\n";
@@ -168,7 +170,7 @@ printf("Locks expire after %.1f seconds. Workers are paused and killed on purpos
 $end = hrtime(true) + 1e9 * (float) $options['seconds'];
 $refused = static fn (array $tries, int $step): int => count(array_filter(
 	$tries,
-	static fn (array $try) => $try['outcome'] === 'late' && $try['asked'] === $step,
+	static fn (array $try) => in_array($try['outcome'], ['late', 'taken'], true) && $try['asked'] === $step,
 ));
 // It goes on until all has happened that is to be survived, or nothing would be proved.
 $hasProved = static fn (array $faults, array $tries): bool => min($faults) > 0 && $refused($tries, 2) > 0;
@@ -178,7 +180,7 @@ $game = play($dsn, $folder, $redis, $proxy, $options['fences'], $all, $dice, $is
 $outcomes = array_count_values(array_column($game['tries'], 'outcome'));
 say_counts('Faults injected', $game['faults']);
 say_counts('Transfer attempts', $outcomes);
-printf("  The database rejected %d before reading and %d when writing.\n", $refused($game['tries'], 1), $refused($game['tries'], 2));
+printf("  Fencing rejected %d before reading and %d when writing.\n", $refused($game['tries'], 1), $refused($game['tries'], 2));
 $hasProved($game['faults'], $game['tries']) || $wrong[] = 'inconclusive: a fault was never injected, or no stale write was rejected';
 ($outcomes['done'] ?? 0) > 5 * (float) $options['seconds'] || $wrong[] = 'inconclusive: too few transfers were completed';
 if ($all && $proxy->faults() === 0) {

@@ -6,6 +6,7 @@
 declare(strict_types=1);
 
 require_once __DIR__ . '/bank.php';
+require_once __DIR__ . '/by_call.php';
 
 /** @param array{name: string, seed: int, dsn: string, redis: string, accounts: int, fencing: string, levels: bool, record: string} $setup */
 function work(array $setup): void
@@ -14,7 +15,7 @@ function work(array $setup): void
 	$file = fopen($setup['record'], 'a');
 	$record = static fn (mixed ...$line) => fwrite($file, json_encode($line) . "\n");
 	$locks = new RedisLock\Client($setup['redis'], 'demo:', connectTimeout: 0.3, timeout: 0.3, retryFor: 0.5);
-	$claim = fencing($setup['fencing']);
+	$claim = fencing($setup['fencing'] === 'call' ? 'none' : $setup['fencing']);
 	$think = static function () use ($dice): void {
 		// One in fifty takes longer than its lease.
 		$long = $dice->getInt(1, 50) === 1;
@@ -39,7 +40,9 @@ function work(array $setup): void
 			try {
 				$levels = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'];
 				$db ??= connect($setup['dsn'], $setup['levels'] ? $levels[$dice->getInt(0, 2)] : null);
-				$outcome = transfer($db, $locks, $id, "a$from", "a$to", $cents, LEASE, $think, $watched);
+				$outcome = $setup['fencing'] === 'call'
+					? transfer_by_call($db, $locks, $id, "a$from", "a$to", $cents, $think, $watched)
+					: transfer_by_hand($db, $locks, $id, "a$from", "a$to", $cents, LEASE, $think, $watched);
 			} catch (RedisLock\RedisLockException $problem) {
 				$outcome = substr($problem::class, strlen('RedisLock\\'));
 			} catch (PDOException $problem) {

@@ -31,8 +31,8 @@ final class Atomic
 		. 'commit it, roll it back, or swallow database errors';
 
 	private const LEFT_OPEN = 'An earlier once() or run() could not end its transaction, because its callback had left '
-		. 'a result unread. That transaction has now been rolled back, with everything that this connection has written '
-		. 'since. Call closeCursor() in a finally block of the callback';
+		. 'a result unread. That transaction has now been rolled back, with everything that this connection has '
+		. 'written since. Call closeCursor() in a finally block of the callback';
 
 	/** The errors with which PostgreSQL refuses to release a savepoint. */
 	private const NO_SAVEPOINT = ['3B001', '25P01', '25P02'];

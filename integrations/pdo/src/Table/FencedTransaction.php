@@ -27,8 +27,8 @@ final class FencedTransaction
 		. 'To hold several locks, pass all their names to one call';
 
 	private const REFUSED = 'The callback has tried to end its transaction, so the transaction was rolled back. Remove '
-		. 'its commit() or rollBack(): it commits by returning, and rolls back by throwing. On MySQL and MariaDB, run a '
-		. 'schema change, TRUNCATE or LOCK TABLES outside the callback, because those commit too';
+		. 'its commit() or rollBack(): it commits by returning, and rolls back by throwing. On MySQL and MariaDB, '
+		. 'run a schema change, TRUNCATE or LOCK TABLES outside the callback, because those commit too';
 
 	private const LOST = 'The database connection is lost. Connect again, and create a new Fenced with the new PDO '
 		. 'object. If it was lost during a commit, that work may be stored, so only repeat work that uses once()';
@@ -44,7 +44,7 @@ final class FencedTransaction
 	public function refuseOpen(): void
 	{
 		$raw = $this->raw;
-		// Ask PDO on MySQL, where inTransaction() counts a session without autocommit as open before its first statement.
+		// On MySQL, our inTransaction() counts a session without autocommit as open before its first statement.
 		if ($raw->driver === 'mysql' ? $raw->pdo()->inTransaction() : $raw->inTransaction()) {
 			$this->withExceptions(static function () use ($raw): void {
 				$raw->dialect->throwIfLost($raw->pdo());

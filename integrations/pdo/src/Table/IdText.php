@@ -11,8 +11,9 @@ namespace RedisLock\Pdo\Table;
 final class IdText
 {
 	/**
-	 * Whether the value after a prefix is missing, as in "payment:" or "payment-event-". An ID with a digit has a value,
-	 * apart from a version such as "v2". Random IDs can end in the other separators, so only words may precede those.
+	 * Whether the value after a prefix is missing, as in "payment:" or "payment-event-". An ID with a digit has a
+	 * value, apart from a version such as "v2". Random IDs can end in other separators than a colon, so only words may
+	 * precede those.
 	 */
 	public static function isOnlyPrefix(string $id): bool
 	{
