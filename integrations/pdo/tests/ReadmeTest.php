@@ -10,7 +10,9 @@ use Illuminate\Database\Eloquent\Model;
 use Illuminate\Support\Facades\Facade;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Tests\Support\Locks;
 use RedisLock\Pdo\Tests\Support\Server;
 
 /** Runs the PHP of README.md: with a good fence it writes, with a stale one it does not. */
@@ -43,15 +45,25 @@ final class ReadmeTest extends TestCase
 			$this->startLaravel(substr($server->dsn, 7));
 			class_alias(ReadmeAccount::class, 'Account');
 		}
-		// Without the extension: what the block takes from a lock is the fence.
-		$code = str_replace('new RedisLock(', 'new ' . ReadmeLock::class . '(', $code);
 		$run = function (int $fence) use ($code, $names): void {
-			ReadmeLock::$fence = $fence;
 			(static function (string $code, array $names, int $fence): void {
 				extract($names);
 				eval($code);
 			})($code, $names, $fence);
 		};
+		if (str_contains($code, 'new Fenced($pdo)')) {
+			$redis = Locks::server();
+			$code = str_replace('new Fenced($pdo)', 'new Fenced($pdo, $redis->client())', $code);
+			eval($code);
+			(new FenceGuard($pdo))->claim('account:7', FenceGuard::MAX_FENCE);
+			try {
+				eval($code);
+				$this->fail('the stale fence was let through');
+			} catch (StaleFenceException) {
+				$this->assertSame(900, (int) $pdo->query('SELECT cents FROM account')->fetchColumn());
+			}
+			return;
+		}
 		$run(10);
 		$run(20);
 		try {
@@ -79,19 +91,4 @@ final class ReadmeAccount extends Model
 	public $timestamps = false;
 	protected $table = 'account';
 	protected $guarded = [];
-}
-
-/** Has the fence that the test wants. */
-final class ReadmeLock
-{
-	public static int $fence = 0;
-
-	public function __construct(string $name)
-	{
-	}
-
-	public function synchronized(callable $callback, float $wait): void
-	{
-		$callback(self::$fence);
-	}
 }
