@@ -6,6 +6,7 @@ namespace RedisLock\Common\Retry;
 
 use Closure;
 use RedisLock\Common\Support\Host;
+use RedisLock\ConnectionException;
 use RedisLock\FailureException;
 use RedisLock\GuardedMutex;
 use RedisLock\Internal;
@@ -43,7 +44,7 @@ final class Reacquisition
 	/** The owner token of the last acquisition, which the lock object hides once its lease has ended. */
 	private SensitiveParameterValue $token;
 
-	/** The fencing token of the last acquisition. */
+	/** The last fencing token that we have used up. */
 	private int $fence;
 
 	private ?SuccessorCheck $table = null;
@@ -189,16 +190,14 @@ final class Reacquisition
 
 	private function acquire(): bool
 	{
-		// Work that hangs must not keep its lock for longer than without the loss. The polyfill renews nothing.
+		// Work that hangs must not keep its lock for longer than without the loss. The polyfill has no renewal.
 		if (method_exists(Internal::class, 'limitRenewal')) {
 			Internal::limitRenewal($this->lock, $this->firstAcquiredAt + $this->renewFor - self::now());
 		}
 		try {
 			$fence = $this->lock->acquire();
 		} catch (FailureException | LostException $failure) {
-			if ($this->table !== null && ($failure instanceof LostException || Cause::mayHaveRun($failure))) {
-				$this->isUnanswered = true;
-			}
+			$this->afterFailedAcquire($failure);
 			throw $failure;
 		}
 		if ($fence === null) {
@@ -211,6 +210,21 @@ final class Reacquisition
 		$this->token = new SensitiveParameterValue($this->lock->token());
 		($this->report)();
 		return true;
+	}
+
+	/** The attempt may have used up a fencing token, which must not pass for that of a rival. */
+	private function afterFailedAcquire(FailureException|LostException $failure): void
+	{
+		// Work without fenced writes stops anyway.
+		if ($this->table === null || $failure instanceof ConnectionException) {
+			return;
+		}
+		$this->isUnanswered = true;
+		if ($failure instanceof LostException || !Cause::mayHaveRun($failure)) {
+			// Nothing of ours is still on its way, so any token after this one is a rival's.
+			$this->fence = max($this->fence, (int) $this->client->inspect($this->name)['fence']);
+			$this->isUnanswered = false;
+		}
 	}
 
 	private function isOverdue(): bool

@@ -125,7 +125,7 @@ final class Checkpoints
 		$this->mayBeInterrupted = $grace < INF;
 		try {
 			// The lock may already be lost, and guard() would then not even start a job that has no rival.
-			if ($this->isLost() && $this->reacquisition?->mayGoOn($this->mayBeInterrupted) && $this->isLost()) {
+			if (!$this->lock->isHeld() && $this->reacquisition?->mayGoOn($grace < INF) && !$this->lock->isHeld()) {
 				$job();
 			} else {
 				$this->lock->guard($job, $grace);

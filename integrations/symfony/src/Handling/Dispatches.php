@@ -161,7 +161,7 @@ final class Dispatches
 		// A later claim, our own or a worker's, would get the middleware's commit refused.
 		$dispatch->claim = $isTakenOver && $next->fenceWrites ? $claim : null;
 		$awaitsCommit = $early->isInherited || ($claim !== null && $this->isInTransaction());
-		$dispatch->isLockedFirst = $isTakenOver && $held?->mutex->isHeld()
+		$dispatch->isLockedFirst = $isTakenOver && $held?->lock->mayGoOn() && $held->mutex->isHeld()
 			&& ($claim !== null || !$next->fenceWrites);
 		if ($held === null || $isBorrowed) {
 			return;
