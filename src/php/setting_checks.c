@@ -19,9 +19,20 @@ static bool looks_like_ours(const char *name)
 	return strncasecmp(name, "lok", 3) == 0 || (strncasecmp(name, "loc", 3) == 0 && strncasecmp(name, "loca", 4) != 0);
 }
 
+/* After a colon in place of "=", PHP takes the start of the value for part of the name, and it may hold a password. */
+static int length_of_name(const char *name)
+{
+	return (int) strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-");
+}
+
+static const char *mark_of_cut(const char *name)
+{
+	return name[length_of_name(name)] == '\0' ? "" : "...";
+}
+
 static bool looks_like_prefix(const char *name)
 {
-	for (; *name != '\0'; name++) {
+	for (const char *end = name + length_of_name(name); name < end; name++) {
 		if (strncasecmp(name, "pref", 4) == 0 || strncasecmp(name, "fix", 3) == 0) {
 			return true;
 		}
@@ -175,9 +186,9 @@ bool php_redislock_check_servers_setting(const php_redislock_servers *list)
 		}
 	}
 	if (misspelled_name != NULL && !is_set("redislock.servers", PHP_REDISLOCK_DEFAULT_SERVERS)) {
-		zend_value_error("php.ini has the unknown setting %s and names no server, so locks would be stored on "
+		zend_value_error("php.ini has the unknown setting %.*s%s and names no server, so locks would be stored on "
 						 "localhost. Correct that name, or add redislock.servers = \"redis://HOST:6379\"",
-			misspelled_name);
+			length_of_name(misspelled_name), misspelled_name, mark_of_cut(misspelled_name));
 		return false;
 	}
 	return true;
@@ -204,9 +215,9 @@ bool php_redislock_check_prefix_setting(void)
 		}
 	}
 	if (misspelled_prefix != NULL && !is_set("redislock.prefix", PHP_REDISLOCK_DEFAULT_PREFIX)) {
-		zend_value_error("php.ini has the unknown setting %s and names no prefix, so locks would get the default "
-						 "prefix. Correct that name, or add redislock.prefix = \"PREFIX\"",
-			misspelled_prefix);
+		zend_value_error("php.ini has the unknown setting %.*s%s and names no prefix, so locks would get the "
+						 "default prefix. Correct that name, or add redislock.prefix = \"PREFIX\"",
+			length_of_name(misspelled_prefix), misspelled_prefix, mark_of_cut(misspelled_prefix));
 		return false;
 	}
 	return true;

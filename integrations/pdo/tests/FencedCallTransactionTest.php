@@ -131,7 +131,9 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 			}
 			$this->add(50);
 		};
-		$class = $isSwallowed ? NotInTransactionException::class : PDOException::class;
+		// After a swallowed deadlock, MySQL refuses the next statement with an error of its own.
+		$isMariaDb = str_contains($this->pdo->getAttribute(PDO::ATTR_SERVER_VERSION), 'MariaDB');
+		$class = $isSwallowed && $isMariaDb ? NotInTransactionException::class : PDOException::class;
 		$this->assertThrows($class, $isSwallowed ? '' : 'Deadlock', fn () => $this->fenced->run('a', $work));
 		$this->assertUsableWith(0);
 	}

@@ -56,10 +56,11 @@ final class SettingChecks
 	private static function unknownNames(): array
 	{
 		// The files may be hidden or have changed, so PHP is asked about each name, and about the likeliest mistake.
-		return self::$unknown ??= array_values(array_filter(
+		// After a colon in place of "=", the name includes the start of the value, which may hold a password.
+		return self::$unknown ??= preg_replace('~[^\w.-].*~s', '...', array_values(array_filter(
 			['redislock.server', ...self::namesInFiles()],
 			static fn (string $name): bool => preg_match(self::KNOWN, $name) !== 1 && Host::configured($name) !== false,
-		));
+		)));
 	}
 
 	/**
@@ -82,7 +83,7 @@ final class SettingChecks
 		} finally {
 			restore_error_handler();
 		}
-		preg_match_all('~^(?:\xef\xbb\xbf)?\h*+\Kredis[_.-]*+lo(?:k|c(?!a))[\w.-]*+~im', $text, $found);
-		return $found[0];
+		preg_match_all('~^(?:\xef\xbb\xbf)?\h*+\Kredis[_.-]*+lo(?:k|c(?!a))[^=\r\n]*+~im', $text, $found);
+		return array_map(rtrim(...), $found[0]);
 	}
 }

@@ -32,6 +32,11 @@ foreach ($names as $name) {
 foreach (['redislock.prefx', 'redislock.key_prefix', 'redislock.Prefix'] as $name) {
 	$refuses("unknown setting $name and names no prefix", $create("$named$name = shop:"), $name);
 }
+foreach ([': ', ':', ' '] as $separator) {
+	$output = $create("redislock.servers{$separator}redis://:s3cret-fix@shared.invalid?timeout=1");
+	$refuses('unknown setting redislock.servers... and names no server', $output, "'$separator' in place of =");
+	check(!str_contains($output, 's3cret'), 'the password stays hidden', seen: $output);
+}
 $refuses('unknown setting redislock.host', $create("\xEF\xBB\xBFredislock.host = a\r\n"), 'saved on Windows');
 $refuses('redislock.servers', $create('redislock.servers = "${REDISLOCK_SERVERS}"'), 'a variable that is missing');
 
@@ -78,4 +83,4 @@ if (on_polyfill()) {
 unlink($file);
 done();
 --EXPECTREGEX--
-(34|polyfill: 26) checks passed
+(40|polyfill: 32) checks passed
