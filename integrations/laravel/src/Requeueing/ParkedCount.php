@@ -7,6 +7,7 @@ namespace RedisLock\Laravel\Requeueing;
 use Exception;
 use Illuminate\Queue\DatabaseQueue;
 use Illuminate\Queue\RedisQueue;
+use Illuminate\Redis\Connections\Connection;
 use Illuminate\Redis\Connections\PhpRedisClusterConnection;
 use Illuminate\Redis\Connections\PredisClusterConnection;
 use Illuminate\Support\Facades\Queue;
@@ -21,22 +22,41 @@ use RuntimeException;
  */
 final class ParkedCount
 {
-	/**
-	 * One step of a scan. Returns the cursor, then each list's key, tag and length. A job that has returned by itself
-	 * is still in its list, so it is subtracted. Only the oldest entries are checked, so that Redis is not blocked.
-	 */
+	/** One step of a scan. Returns the cursor, and then the queue and the tag of each list, without the key's prefix. */
 	private const SCAN = <<<'LUA'
-		local found = redis.call('SCAN', ARGV[1], 'MATCH', '*:parked:*', 'COUNT', 1000)
+		local found = redis.call('SCAN', ARGV[1], 'MATCH', '*:parked:*', 'COUNT', 250)
 		local answer = {found[1]}
 		for _, key in ipairs(found[2]) do
 			local queue, tag = string.match(key, '^(.*):parked:(%x+)$')
 			if queue and string.sub(key, 1, #KEYS[1]) == KEYS[1] then
-				local count = redis.call('ZCARD', key)
-				for _, job in ipairs(redis.call('ZRANGE', key, 0, 999)) do
-					if not redis.call('ZSCORE', queue .. ':delayed', job) then count = count - 1 end
-				end
-				table.insert(answer, {key, tag, count})
+				table.insert(answer, {'queues:' .. string.sub(queue, #KEYS[1] + 1), tag})
 			end
+		end
+		return answer
+		LUA;
+
+	/**
+	 * Counts the jobs of some lists. Each list's key is followed by that of its queue's delayed jobs. A job that has
+	 * returned by itself is still in its list, so the oldest 1,000 entries are checked.
+	 *
+	 * It stops after a few hundred small entries or fewer large ones, so that Redis is not blocked. It returns the entry
+	 * at which the last list has to be continued, or 0, and then what to add to the count of each list that it has seen.
+	 */
+	private const COUNT = <<<'LUA'
+		local answer, entry, budget = {0}, tonumber(ARGV[1]), 250000
+		for list = 1, #KEYS, 2 do
+			local length = redis.call('ZCARD', KEYS[list])
+			table.insert(answer, entry == 0 and length or 0)
+			while entry < math.min(length, 1000) do
+				local job = redis.call('ZRANGE', KEYS[list], entry, entry)[1]
+				if not redis.call('ZSCORE', KEYS[list + 1], job) then answer[#answer] = answer[#answer] - 1 end
+				entry, budget = entry + 1, budget - 500 - #job
+				if budget < 0 then
+					answer[1] = entry
+					return answer
+				end
+			end
+			entry = 0
 		end
 		return answer
 		LUA;
@@ -97,12 +117,40 @@ final class ParkedCount
 			// @phpstan-ignore-next-line Laravel's eval() has other parameters than that of phpredis
 			$answer = $redis->eval(self::SCAN, 1, 'queues:', $cursor) ?: throw new RuntimeException('SCAN has failed');
 			$cursor = array_shift($answer);
-			// By key, because a scan can return a key twice.
-			foreach ($answer as [$key, $tag, $count]) {
-				$lists[$key] = [$tag, $count];
+			foreach ($answer as [$name, $tag]) {
+				// By key, because a scan can return a key twice.
+				$lists["$name:parked:$tag"] = [$tag, "$name:delayed"];
 			}
 		} while ($cursor !== '0');
-		return $lists;
+		$counts = [];
+		foreach (array_chunk($lists, 100, preserve_keys: true) as $chunk) {
+			array_push($counts, ...self::inLists($redis, $chunk));
+		}
+		return $counts;
+	}
+
+	/**
+	 * @param array<string, array{string, string}> $lists by key: the tag, and the key of the delayed jobs
+	 * @return list<array{string, int}> tags and parts of their counts
+	 */
+	private static function inLists(Connection $redis, array $lists): array
+	{
+		$tags = array_column($lists, 0);
+		$keys = array_merge(...array_map(null, array_keys($lists), array_column($lists, 1)));
+		$counts = [];
+		for ($entry = 0; $tags !== [];) {
+			// @phpstan-ignore-next-line Laravel's eval() has other parameters than that of phpredis
+			$answer = $redis->eval(self::COUNT, count($keys), ...[...$keys, $entry])
+				?: throw new RuntimeException('a list cannot be read');
+			$entry = array_shift($answer);
+			foreach ($answer as $position => $count) {
+				$counts[] = [$tags[$position], $count];
+			}
+			$finished = count($answer) - ($entry === 0 ? 0 : 1);
+			$tags = array_slice($tags, $finished);
+			$keys = array_slice($keys, 2 * $finished);
+		}
+		return $counts;
 	}
 
 	/** @return iterable<array{string, int}> tags and counts */

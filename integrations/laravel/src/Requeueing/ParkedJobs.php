@@ -9,6 +9,7 @@ use Illuminate\Database\Query\Expression;
 use Illuminate\Queue\Jobs\DatabaseJob;
 use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Support\Carbon;
+use RedisLock\Common\Support\ParkedFlag;
 use RedisLock\Laravel\Queue\JobsTable;
 use RedisLock\Laravel\Queue\QueuedJobs;
 
@@ -25,6 +26,9 @@ final class ParkedJobs
 
 	/** How many due rows are searched, because the backlog can have any length. */
 	private const MAX_POSTPONED = 1000;
+
+	/** How many rows on each side of the job's own are searched without a flag. */
+	private const NEIGHBORS = 100;
 
 	/** A job that is parked again replaces its earlier entry. */
 	private const ADD = <<<'LUA'
@@ -54,6 +58,7 @@ final class ParkedJobs
 		private readonly RedisJob|DatabaseJob $job,
 		private readonly string $tag,
 		private readonly int $longestDelay,
+		private readonly ParkedFlag $flag,
 	) {
 	}
 
@@ -70,13 +75,16 @@ final class ParkedJobs
 		return [Contention::PARKED => $mayBePostponed ? [$row, $this->group($this->job->attempts() - 1)] : $row];
 	}
 
-	/** Call it after the job's release. A database needs no list, because the payload identifies a parked row. */
+	/** Call it after the job's release. A database only needs the flag, because the payload identifies a parked row. */
 	public function add(): void
 	{
 		if ($this->job instanceof RedisJob) {
 			$payload = $this->job->getReservedJob();
 			$place = (string) (float) (json_decode($payload, true)[Contention::PARKED] ?? 0);
 			$this->evaluate($this->job, self::ADD, $this->job->getRawBody(), $place, $payload, $this->longestDelay + 1);
+		} else {
+			// The job is parked in any case. Clocks differ a little.
+			rescue(fn () => $this->flag->setFor($this->longestDelay + 2), report: false);
 		}
 	}
 
@@ -112,8 +120,9 @@ final class ParkedJobs
 	 * Moves the job that was parked first to the front of the queue.
 	 *
 	 * @param callable(): bool $isWanted asked only if a job may be parked
+	 * @param bool $wasParked this job has been parked itself, so others may be, even if the flag has gone
 	 */
-	public function wakeOne(callable $isWanted): void
+	public function wakeOne(callable $isWanted, bool $wasParked = false): void
 	{
 		if ($this->job instanceof RedisJob) {
 			if ($this->evaluate($this->job, "return redis.call('EXISTS', KEYS[1])") && $isWanted()) {
@@ -122,18 +131,48 @@ final class ParkedJobs
 			return;
 		}
 		$now = Carbon::now()->getTimestamp();
-		// Parked rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
-		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
-			->where(fn (Builder $rows) => $rows->where('available_at', '<=', $now)
-				->orWhere('payload', 'like', self::pattern("$this->tag:")))
-			->orderBy('id')->limit(20)->pluck('available_at', 'id');
-		$delayed = $rows->filter(static fn (int|string $at): bool => $at > $now)->keys();
-		foreach ($delayed->isNotEmpty() && $isWanted() ? $delayed : [] as $id) {
+		if ($wasParked || rescue($this->flag->isSet(...), false, report: false)) {
+			$ids = $isWanted() ? $this->findInQueue($now) : [];
+		} else {
+			$ids = $this->findAmongNeighbors($now);
+			$ids = $ids !== [] && $isWanted() ? $ids : [];
+		}
+		foreach ($ids as $id) {
 			$row = $this->rows()->where('id', $id)->where('payload', 'like', self::pattern("$this->tag:$id\""));
 			if ($row->where('available_at', '>', $now)->update(['available_at' => $now]) > 0) {
 				return;
 			}
 		}
+	}
+
+	/** @return array<int|string> the IDs of the first rows that may be parked for the lock */
+	private function findInQueue(int $now): array
+	{
+		// Parked rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
+		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
+			->where(fn (Builder $rows) => $rows->where('available_at', '<=', $now)
+				->orWhere('payload', 'like', self::pattern("$this->tag:")))
+			->orderBy('id')->limit(20)->pluck('available_at', 'id');
+		return $rows->filter(static fn (int|string $at): bool => $at > $now)->keys()->all();
+	}
+
+	/**
+	 * A row has no flag if Redis has lost it, or if version 2.0 has parked the row. Workers take rows in the order of
+	 * their IDs, so a job that has met this one is usually among the next rows that still exist.
+	 *
+	 * @return array<int|string> as findInQueue()
+	 */
+	private function findAmongNeighbors(int $now): array
+	{
+		$side = fn (string $operator, string $direction): Builder => JobsTable::of($this->job)
+			->select('id', 'queue', 'reserved_at', 'available_at')
+			->where('id', $operator, $this->job->getJobId())->orderBy('id', $direction)->limit(self::NEIGHBORS);
+		$neighbors = $side('<', 'desc')->unionAll($side('>', 'asc'));
+		$delayed = $neighbors->newQuery()->useWritePdo()->fromSub($neighbors, 'neighbors')
+			->where('queue', $this->job->getQueue())->whereNull('reserved_at')
+			->whereBetween('available_at', [$now + 1, $now + $this->longestDelay])->pluck('id');
+		return $delayed->isEmpty() ? [] : JobsTable::of($this->job)->whereIntegerInRaw('id', $delayed)
+			->where('payload', 'like', self::pattern("$this->tag:"))->orderBy('id')->pluck('id')->all();
 	}
 
 	/** Matches the start of a value in our field. A job's text cannot imitate the key, as JSON escapes quotes. */

@@ -9,6 +9,7 @@ use Illuminate\Queue\Events\JobAttempted;
 use Illuminate\Support\Carbon;
 use RedisLock\Client;
 use RedisLock\Common\Support\Holder;
+use RedisLock\Common\Support\ParkedFlag;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Queue\Caller;
 use RedisLock\Laravel\Queue\JobLabel;
@@ -47,7 +48,8 @@ final class Parking
 		$this->client = $store->client();
 		$this->tag = ParkedCount::tag($store, $name);
 		$this->waiterName = "redislock:waiter:$this->tag:{$contention->job->getQueue()}";
-		$this->jobs = new ParkedJobs($contention->job, $this->tag, $longestDelay);
+		$flag = new ParkedFlag($store->locate($this->tag, fences: false)[0], $this->tag);
+		$this->jobs = new ParkedJobs($contention->job, $this->tag, $longestDelay, $flag);
 	}
 
 	/**
@@ -118,7 +120,7 @@ final class Parking
 	private function wakeAfterJob(): void
 	{
 		$isFree = fn (): bool => !$this->client->inspect($this->name)['held'];
-		JobRun::after($this->contention->job, fn () => $this->jobs->wakeOne($isFree));
+		JobRun::after($this->contention->job, fn () => $this->jobs->wakeOne($isFree, $this->contention->refunds > 0));
 	}
 
 	/**

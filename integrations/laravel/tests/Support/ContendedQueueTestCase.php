@@ -76,7 +76,10 @@ abstract class ContendedQueueTestCase extends QueueTestCase
 		$this->assertSame(0, $this->jobsInQueue());
 		$this->assertSame(0, DB::table('failed_jobs')->count());
 		$this->assertSame([], $this->redis(2)->keys("*$this->id*parked*"));
-		$this->assertSame([], $this->redis()->keys($this->key('redislock:*')));
+		// The flag of a database queue is left to expire.
+		$flags = $this->queue === 'database' ? $this->redis()->keys($this->key('redislock:parked:*')) : [];
+		$this->assertNotContains(-1, array_map($this->redis()->pttl(...), $flags));
+		$this->assertEqualsCanonicalizing($flags, $this->redis()->keys($this->key('redislock:*')));
 		$this->assertStringNotContainsString('.ERROR', (string) @file_get_contents($this->environment()['TEST_LOG']));
 	}
 

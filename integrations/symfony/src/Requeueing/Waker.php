@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Requeueing;
 
 use Closure;
 use Psr\Log\LoggerInterface;
+use RedisLock\Common\Support\ParkedFlag;
 use RedisLock\Common\Support\Printable;
 use RedisLock\LockProvider;
 use RedisLock\Symfony\Locks\LockName;

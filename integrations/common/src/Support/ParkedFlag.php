@@ -2,13 +2,13 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Requeueing;
+namespace RedisLock\Common\Support;
 
 use RedisLock\LockProvider;
 use ValueError;
 
 /**
- * Says in Redis that messages may be parked for a lock, so that the release of any other lock reads no queue.
+ * Says in Redis that jobs or messages may be parked for a lock, so that the release of any other lock reads no queue.
  *
  * The flag is itself a lock, because a client stores nothing else. All workers share its owner token.
  *
