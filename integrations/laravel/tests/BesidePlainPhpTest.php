@@ -37,8 +37,8 @@ final class BesidePlainPhpTest extends RunTestCase
 		}), LostException::class);
 		$this->assertCounters(10, 0);
 
-		// On SQLite, the plain call's transaction keeps every other writer waiting.
-		if ($kind !== 'sqlite') {
+		// On SQLite and MySQL, unlike MariaDB, the plain call's transaction keeps its successor waiting.
+		if ($kind === 'pgsql' || ($kind === 'mysql' && !getenv('TEST_MYSQL'))) {
 			$this->assertThrows(fn () => $plainly(function (): void {
 				$this->redis()->del($this->key('counter:1'));
 				$this->runSynchronously(static fn () => self::add(), [Fenced::writes('counter:1')]);

@@ -6,8 +6,8 @@ namespace RedisLock\Pdo\Tests;
 
 use DomainException;
 use LogicException;
+use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
-use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\FailureException;
 use RedisLock\NotAcquiredException;
 use RedisLock\Pdo\CannotFenceException;
@@ -39,20 +39,19 @@ final class FencedCallTest extends FencedCallTestCase
 		$this->assertUsableWith(5);
 	}
 
-	#[TestWith(['pgsql', 'a'])]
-	#[TestWith(['pgsql', '7'])]
-	#[TestWith(['mysql', 'a'])]
-	#[TestWith(['mysql', '7'])]
-	public function testARivalWithAnyOfTheLocksIsNeitherBlockedNorOverwritten(string $driver, string $name): void
+	#[DataProvider('serversThatRefuseCommits')]
+	public function testARivalWithAnyOfTheLocksIsNeitherBlockedNorOverwritten(string $driver): void
 	{
 		$this->open($driver);
-		$work = fn () => $this->add(between: fn () => $this->takeOver($name));
-		$this->assertThrows(StaleFenceException::class, "\"$name\"", fn () => $this->fenced->run(['a', '7'], $work));
-		$this->assertUsableWith(100);
+		foreach (['a', '7'] as $name) {
+			$work = fn () => $this->add(between: fn () => $this->takeOver($name));
+			$run = fn () => $this->fenced->run(['a', '7'], $work);
+			$this->assertThrows(StaleFenceException::class, "\"$name\"", $run);
+		}
+		$this->assertUsableWith(200);
 	}
 
-	#[TestWith(['pgsql'])]
-	#[TestWith(['mysql'])]
+	#[DataProvider('serversThatRefuseCommits')]
 	public function testItAndFenceGuardRejectEachOther(string $driver): void
 	{
 		$this->open($driver);
@@ -109,8 +108,7 @@ final class FencedCallTest extends FencedCallTestCase
 		$this->assertUsableWith(0);
 	}
 
-	#[TestWith(['pgsql'])]
-	#[TestWith(['mysql'])]
+	#[DataProvider('serversThatRefuseCommits')]
 	public function testEachKeepsTheStepsBeforeATakeover(string $driver): void
 	{
 		$this->open($driver);

@@ -13,6 +13,7 @@ use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Fenced;
+use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
@@ -24,7 +25,7 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 {
 	public static function commits(): array
 	{
-		return [
+		return array_filter([
 			'pgsql, method' => ['pgsql', null],
 			'pgsql, COMMIT' => ['pgsql', 'COMMIT'],
 			'pgsql, chain' => ['pgsql', 'COMMIT AND CHAIN'],
@@ -33,7 +34,13 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 			'mysql, DDL' => ['mysql', 'DROP TABLE IF EXISTS none'],
 			'mysql, TRUNCATE' => ['mysql', 'TRUNCATE writes'],
 			'mysql, LOCK TABLES' => ['mysql', 'LOCK TABLES writes WRITE'],
-		];
+		], static fn (array $case): bool => isset(self::serversThatRefuseCommits()[$case[0]]));
+	}
+
+	public static function otherConnections(): array
+	{
+		return ['sqlite' => ['sqlite', []], 'mysql, persistent' => ['mysql', [PDO::ATTR_PERSISTENT => true]]]
+			+ (isset(self::serversThatRefuseCommits()['mysql']) ? [] : ['mysql' => ['mysql', []]]);
 	}
 
 	#[DataProvider('commits')]
@@ -52,8 +59,7 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 		$this->assertUsableWith(100);
 	}
 
-	#[TestWith(['sqlite', []])]
-	#[TestWith(['mysql', [PDO::ATTR_PERSISTENT => true]])]
+	#[DataProvider('otherConnections')]
 	public function testElsewhereNoRivalCanClaimBeforeThatCommit(string $driver, array $attributes): void
 	{
 		$this->open($driver, $attributes);
@@ -131,9 +137,7 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 			}
 			$this->add(50);
 		};
-		// After a swallowed deadlock, MySQL refuses the next statement with an error of its own.
-		$isMariaDb = str_contains($this->pdo->getAttribute(PDO::ATTR_SERVER_VERSION), 'MariaDB');
-		$class = $isSwallowed && $isMariaDb ? NotInTransactionException::class : PDOException::class;
+		$class = $isSwallowed ? NotInTransactionException::class : PDOException::class;
 		$this->assertThrows($class, $isSwallowed ? '' : 'Deadlock', fn () => $this->fenced->run('a', $work));
 		$this->assertUsableWith(0);
 	}
@@ -161,10 +165,15 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 		$singleStatements = [Server::mySqlAttribute('MULTI_STATEMENTS') => false];
 		$this->open('mysql', is_array($attributes) ? $attributes : $singleStatements);
 		$this->fenced->each('a', [1, 2], fn (int $amount) => $this->add($amount));
-		$work = fn () => $this->add(between: $this->takeOver(...));
-		$this->assertThrows(StaleFenceException::class, 'stale', fn () => $this->fenced->run('a', $work));
+		(new FenceGuard($this->server->connect()))->claim('taken', FenceGuard::MAX_FENCE);
+		$this->assertThrows(StaleFenceException::class, 'stale', fn () => $this->fenced->run('taken', $this->add(...)));
 		$this->fenced->run('a', $this->add(...));
-		$this->assertSame(104, $this->stored());
+		$this->assertSame(4, $this->stored());
+		if (isset(self::serversThatRefuseCommits()['mysql'])) {
+			$work = fn () => $this->add(between: $this->takeOver(...));
+			$this->assertThrows(StaleFenceException::class, 'stale', fn () => $this->fenced->run('a', $work));
+			$this->assertSame(104, $this->stored());
+		}
 		$this->assertFalse($this->pdo->inTransaction());
 	}
 

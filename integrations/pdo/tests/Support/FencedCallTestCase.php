@@ -22,6 +22,12 @@ abstract class FencedCallTestCase extends TestCase
 
 	protected Fenced $fenced;
 
+	/** Elsewhere, a rival waits for the callback's transaction. TEST_MYSQL replaces MariaDB with MySQL. */
+	public static function serversThatRefuseCommits(): array
+	{
+		return ['pgsql' => ['pgsql']] + (getenv('TEST_MYSQL') ? [] : ['mysql' => ['mysql']]);
+	}
+
 	protected function tearDown(): void
 	{
 		unset($this->fenced, $this->pdo, $this->redis);

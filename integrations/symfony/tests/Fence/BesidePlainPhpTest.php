@@ -35,8 +35,8 @@ final class BesidePlainPhpTest extends FenceTestCase
 		}));
 		$this->assertEquals([10, 0], $shop->counters());
 
-		// On SQLite, the plain call's transaction keeps every other writer waiting.
-		if ($driver !== 'sqlite') {
+		// On SQLite and MySQL, unlike MariaDB, the plain call's transaction keeps its successor waiting.
+		if ($driver === 'pgsql' || ($driver === 'mysql' && !getenv('TEST_MYSQL'))) {
 			$this->assertRefused(static fn () => $plainly(static function () use ($shop, $set): void {
 				Redis::shared()->command('FLUSHALL');
 				$shop->handle(static fn (Connection $db) => $db->executeStatement($set(11)));
