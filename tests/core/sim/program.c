@@ -89,6 +89,7 @@ static rl_status acquire(process *process, int64_t wait_ms)
 	rules_operation_ends(process, status);
 	if (status == RL_OK) {
 		keeping_got(process);
+		rivals_acquired(process);
 	}
 	return status;
 }
@@ -108,6 +109,7 @@ static rl_status attach(process *process)
 	rules_operation_ends(process, status);
 	if (status == RL_OK) {
 		keeping_got(process);
+		rivals_acquired(process);
 	}
 	return status;
 }
@@ -184,6 +186,18 @@ static void hold(process *process)
 	}
 }
 
+/* As a job of the frameworks does, it takes a lost lock again unless somebody has had it since. */
+static void reach_checkpoint(process *process)
+{
+	if (process->dead || process->lock.token == NULL || process->acquired_by < 0
+			|| rl_lock_is_held(&process->lock, &process->client) || !sim_chance(50)) {
+		return;
+	}
+	if (rivals_are_absent(process) && !rl_lock_is_held(&process->lock, &process->client)) {
+		sim_counts[SIM_REACQUISITIONS] += acquire(process, 0) == RL_OK;
+	}
+}
+
 static void give_up(process *process)
 {
 	int64_t dice = sim_between(1, 100), held_until;
@@ -247,6 +261,7 @@ static void try_once(process *process)
 	}
 	if (status == RL_OK) {
 		hold(process);
+		reach_checkpoint(process);
 		if (!process->dead) {
 			give_up(process);
 		}

@@ -51,6 +51,7 @@ void rules_begin(void)
 	rules_progress_begin();
 	copies_begin();
 	holds_begin();
+	rivals_begin();
 	deadlines_begin();
 }
 

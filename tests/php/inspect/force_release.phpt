@@ -17,6 +17,7 @@ $first = $lock->acquire();
 same(true, $client->forceRelease('job'), 'somebody had it');
 same(0, redis()->must('EXISTS', lock_key('job')), 'the lock is free');
 same(false, $client->forceRelease('job'), 'a second time there is nothing');
+same($first + 1, $client->inspect('job')['fence'], 'it has used up one fence');
 same(true, $lock->isHeld(), 'the holder cannot know');
 $other = $client->lock('job', 60.0);
 $second = $other->acquire();
@@ -31,7 +32,14 @@ foreach (['a key without time to live' => ['SET', 'x'], 'a key of another type' 
 	same(true, $client->forceRelease('job'), $what);
 	same(0, redis()->must('EXISTS', lock_key('job')), "$what is gone");
 }
+
+$reader = $client->lock('shared', 60.0);
+$fence = $reader->acquireRead();
+check(!isset($client->inspect('shared', details: true)['broken']), 'a shared lock that nobody has broken');
+$client->forceRelease('shared');
+$later = $client->lock('shared', 60.0)->acquireRead();
+between($fence + 1, $later, $client->inspect('shared', details: true)['broken'], 'only the earlier reader was broken');
 done();
 ?>
 --EXPECT--
-15 checks passed
+18 checks passed
