@@ -13,8 +13,8 @@ use WeakMap;
 use WeakReference;
 
 /**
- * The entities that a failed call has detached from their manager. A later callback must not change them, because its
- * flush would ignore that change, and once() would record its ID all the same.
+ * The entities that were loaded when a call failed. Once they are detached, a callback must not change them, because
+ * its flush would ignore that change, and once() would record its ID all the same.
  *
  * @internal
  */
@@ -42,11 +42,10 @@ final class DiscardedEntities
 			$discard();
 			$discarded = self::$entities ??= new WeakMap();
 			foreach ($loaded as $entity => $manager) {
-				if ($manager->get()?->contains($entity) === false) {
-					$discarded[$entity] = $manager;
-					// An outer callback may catch the failure, and go on with the entities that it has loaded.
-					self::addTo(self::$guards, $entity, $manager->get());
-				}
+				// Note the entities of an open manager too, because the caller may detach them with resetManager().
+				$discarded[$entity] = $manager;
+				// An outer callback may catch the failure, and go on with the entities that it has loaded.
+				self::addTo(self::$guards, $entity, $manager->get());
 			}
 		};
 	}
@@ -61,7 +60,9 @@ final class DiscardedEntities
 	{
 		$watched = new ArrayObject();
 		foreach (self::$entities ?? [] as $entity => $manager) {
-			self::addTo([$watched], $entity, $manager->get());
+			if ($manager->get()?->contains($entity) === false) {
+				self::addTo([$watched], $entity, $manager->get());
+			}
 		}
 		self::$guards[spl_object_id($watched)] = $watched;
 		try {
@@ -85,7 +86,7 @@ final class DiscardedEntities
 	/** @param array<ArrayObject<int, array{EntityManagerInterface, Snapshot}>> $guards */
 	private static function addTo(array $guards, object $entity, ?EntityManagerInterface $manager): void
 	{
-		if ($guards === [] || $manager === null || $manager->contains($entity)) {
+		if ($guards === [] || $manager === null) {
 			return;
 		}
 		$snapshot = new Snapshot($manager->getClassMetadata($entity::class), $entity);
@@ -103,10 +104,11 @@ final class DiscardedEntities
 		foreach ($managers as $manager) {
 			$reference = WeakReference::create($manager);
 			$unit = $manager->getUnitOfWork();
-			foreach ($unit->getIdentityMap() as $entities) {
-				foreach ($entities as $entity) {
+			foreach ($unit->getIdentityMap() as $root => $entities) {
+				// A flush ignores a read-only entity whether or not it is detached.
+				foreach ($manager->getClassMetadata($root)->isReadOnly ? [] : $entities as $entity) {
 					// Leave out new entities, and proxies that a snapshot would load.
-					if ($unit->getOriginalEntityData($entity) !== []) {
+					if (!$unit->isReadOnly($entity) && $unit->getOriginalEntityData($entity) !== []) {
 						$found[$entity] = $reference;
 					}
 				}

@@ -5,16 +5,18 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Reload;
 
 use BackedEnum;
+use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Event\ListenersInvoker;
 use Doctrine\ORM\Events;
 use Doctrine\ORM\Mapping\ClassMetadata;
 use Doctrine\ORM\PersistentCollection;
+use Doctrine\ORM\UnitOfWork;
 use Stringable;
 use TypeError;
 
 /**
- * Finds what a flush would save. Unlike computeChangeSets(), it calls no listener and changes nothing.
+ * Finds what a flush would save. Unlike computeChangeSets(), it calls no listener of a flush and changes nothing.
  *
  * @internal
  */
@@ -28,42 +30,55 @@ final class Unflushed
 	 */
 	public static function in(iterable $managers, bool $onlyCertain = false): array
 	{
-		$changes = [];
-		foreach ($managers as $manager) {
-			$unit = $manager->getUnitOfWork();
-			$scheduled = [
-				'new' => $unit->getScheduledEntityInsertions(),
-				'removed' => $unit->getScheduledEntityDeletions(),
-			];
-			foreach ($scheduled as $kind => $entities) {
-				foreach ($entities as $id => $entity) {
-					$changes["$kind $id"] = "a $kind " . $manager->getClassMetadata($entity::class)->name;
-				}
-			}
-			foreach (array_keys($unit->getScheduledCollectionDeletions()) as $id) {
-				$changes["cleared $id"] = 'a cleared collection';
-			}
-			foreach ($unit->getIdentityMap() as $root => $entities) {
-				foreach ($manager->getClassMetadata($root)->isReadOnly ? [] : $entities as $entity) {
-					foreach (self::fieldsOf($manager, $entity) as $field) {
-						$class = $manager->getClassMetadata($entity::class);
-						if (!$onlyCertain || !self::hasLoadListener($manager, $class)) {
-							$changes[spl_object_id($entity) . " $field"] = "$class->name::\$$field";
-						}
-					}
-				}
-			}
+		$fieldsOf = static function (EntityManagerInterface $manager, object $entity) use ($onlyCertain): array {
+			$isDoubtful = $onlyCertain && self::hasLoadListener($manager, $manager->getClassMetadata($entity::class));
+			return $isDoubtful ? [] : self::fieldsOf($manager, $entity);
+		};
+		return self::describe($managers, $fieldsOf);
+	}
+
+	/**
+	 * Like in(), but without what a postLoad listener has decoded. It calls those listeners to find out.
+	 *
+	 * @param iterable<EntityManagerInterface> $managers
+	 * @param bool $ifPersisted includes what explicit change tracking only saves after persist()
+	 * @return array<string, string>
+	 */
+	public static function changesOfApplication(iterable $managers, bool $ifPersisted = false): array
+	{
+		return self::describe($managers, static fn (EntityManagerInterface $manager, object $entity): array =>
+			array_keys(self::loadedValues($manager, $entity, $ifPersisted)));
+	}
+
+	/** @return array<string, mixed> each field that the application has changed, with its value after loading */
+	public static function loadedValues(EntityManagerInterface $manager, object $entity, bool $ifPersisted): array
+	{
+		$fields = self::fieldsOf($manager, $entity, $ifPersisted);
+		if ($fields === []) {
+			return [];
 		}
-		return $changes;
+		return DecodedValues::of($manager, $entity, self::originalData($manager, $entity), $fields);
+	}
+
+	/**
+	 * Returns the entities that a collection with orphanRemoval has lost. After clear(), the inverse side is not dirty,
+	 * so this is the only trace.
+	 *
+	 * @return array<int, object> by object id
+	 */
+	public static function orphans(EntityManagerInterface $manager): array
+	{
+		$orphans = get_mangled_object_vars($manager->getUnitOfWork())["\0" . UnitOfWork::class . "\0orphanRemovals"];
+		return array_filter($orphans, $manager->contains(...));
 	}
 
 	/** @return list<string> */
-	public static function fieldsOf(EntityManagerInterface $manager, object $entity): array
+	public static function fieldsOf(EntityManagerInterface $manager, object $entity, bool $ifPersisted = false): array
 	{
 		$unit = $manager->getUnitOfWork();
 		$class = $manager->getClassMetadata($entity::class);
 		$isTracked = !$class->isChangeTrackingDeferredExplicit() || $unit->isScheduledForDirtyCheck($entity);
-		if (!$isTracked || $unit->isReadOnly($entity)) {
+		if (!($isTracked || $ifPersisted) || $unit->isReadOnly($entity)) {
 			return [];
 		}
 		$fields = [];
@@ -123,6 +138,40 @@ final class Unflushed
 			return false;
 		}
 		return $class->getFieldValue($blank, $field) === $current;
+	}
+
+	/**
+	 * @param iterable<EntityManagerInterface> $managers
+	 * @param Closure(EntityManagerInterface, object): list<string> $fieldsOf
+	 * @return array<string, string>
+	 */
+	private static function describe(iterable $managers, Closure $fieldsOf): array
+	{
+		$changes = [];
+		foreach ($managers as $manager) {
+			$unit = $manager->getUnitOfWork();
+			$scheduled = [
+				'new' => $unit->getScheduledEntityInsertions(),
+				'removed' => $unit->getScheduledEntityDeletions() + self::orphans($manager),
+			];
+			foreach ($scheduled as $kind => $entities) {
+				foreach ($entities as $id => $entity) {
+					$changes["$kind $id"] = "a $kind " . $manager->getClassMetadata($entity::class)->name;
+				}
+			}
+			foreach (array_keys($unit->getScheduledCollectionDeletions()) as $id) {
+				$changes["cleared $id"] = 'a cleared collection';
+			}
+			foreach ($unit->getIdentityMap() as $root => $entities) {
+				foreach ($manager->getClassMetadata($root)->isReadOnly ? [] : $entities as $entity) {
+					foreach ($fieldsOf($manager, $entity) as $field) {
+						$class = $manager->getClassMetadata($entity::class);
+						$changes[spl_object_id($entity) . " $field"] = "$class->name::\$$field";
+					}
+				}
+			}
+		}
+		return $changes;
 	}
 
 	/**
