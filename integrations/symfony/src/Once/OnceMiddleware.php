@@ -8,16 +8,22 @@ use RedisLock\Symfony\Writes\Refusal;
 use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
+use Symfony\Component\Messenger\Exception\DelayedMessageHandlingException;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
+use Throwable;
 
 /**
- * Decorates dispatch_after_current_bus, and refuses a message that would wait there beyond the commit of once(). A
- * failure or a kill would then lose it, because the retry skips the callback that has dispatched it.
+ * Decorates dispatch_after_current_bus, and looks after the messages that a once() callback dispatches.
+ *
+ * A deferred message would wait there beyond the commit of once(). A failure or a kill would then lose it, because the
+ * retry skips the callback. Development refuses it. Production keeps it here, and sends it even after a failure.
  *
  * @internal
  */
@@ -31,24 +37,32 @@ final class OnceMiddleware implements MiddlewareInterface
 	 */
 	private ?array $around = null;
 
-	public function __construct(private readonly MiddlewareInterface $inner)
-	{
+	/** @var array<string, array{Envelope, StackInterface, OnceCall}> the deferred messages of callbacks */
+	private array $deferred = [];
+
+	private int $deferrals = 0;
+
+	public function __construct(
+		private readonly MiddlewareInterface $inner,
+		private readonly ?Deduplication $deduplication = null,
+	) {
 	}
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
 		if ($this->around !== null) {
-			$this->refuseDeferral($envelope, $this->around);
-			return $this->inner->handle($envelope, $stack);
+			return $this->defer($envelope, $stack, $this->around) ? $envelope : $this->pass($envelope, $stack);
 		}
 		$this->around = OnceCall::current();
 		try {
-			return $this->inner->handle($envelope, $stack);
+			$handled = $this->pass($envelope, $stack);
 		} catch (HandlerFailedException $failure) {
 			throw $envelope->last(ConsumedByWorkerStamp::class) === null ? $failure : self::exposeRefusals($failure);
 		} finally {
 			$this->around = null;
+			$problems = $this->deferred === [] ? [] : $this->sendDeferred();
 		}
+		return $problems === [] ? $handled : throw new DelayedMessageHandlingException($problems, $handled);
 	}
 
 	public function isHandling(): bool
@@ -61,7 +75,7 @@ final class OnceMiddleware implements MiddlewareInterface
 		foreach (OnceCall::current() as $call) {
 			foreach ($event->getSenders() as $sender) {
 				if (!$sender instanceof SyncTransport) {
-					$call->beforeSend($event->getEnvelope()->getMessage()::class, $sender instanceof DoctrineTransport);
+					$call->beforeSend($event->getEnvelope()->getMessage(), $sender instanceof DoctrineTransport);
 				}
 			}
 		}
@@ -75,15 +89,61 @@ final class OnceMiddleware implements MiddlewareInterface
 		return $exposed === $problems ? $failure : new HandlerFailedException($failure->getEnvelope(), $exposed);
 	}
 
-	/** @param array<int, OnceCall> $around */
-	private function refuseDeferral(Envelope $envelope, array $around): void
+	private function pass(Envelope $envelope, StackInterface $stack): Envelope
 	{
-		if ($envelope->last(DispatchAfterCurrentBusStamp::class) === null) {
-			return;
+		$stamp = $envelope->last(DeduplicateStamp::class);
+		$isSent = $stamp !== null && $envelope->last(ReceivedStamp::class) === null;
+		$call = $isSent ? array_reverse(OnceCall::current())[0] ?? null : null;
+		if ($stamp === null || $call === null || $this->deduplication === null) {
+			return $this->inner->handle($envelope, $stack);
 		}
-		$call = array_reverse(array_diff_key(OnceCall::current(), $around))[0] ?? null;
-		$call?->refuse($envelope->getMessage()::class . ' has a DispatchAfterCurrentBusStamp inside once(), so a '
-			. 'failure after the commit would lose it. Dispatch it after once(), whether that returns true or false. '
-			. "Alternatively, leave out the stamp, and route the message to doctrine://$call->connection");
+		$dispatch = fn (Envelope $sent): Envelope => $this->inner->handle($sent, $stack);
+		return $this->deduplication->dispatch($call, $stamp, $envelope, $dispatch);
+	}
+
+	/**
+	 * @param array<int, OnceCall> $around
+	 * @return bool whether the message waits here
+	 */
+	private function defer(Envelope $envelope, StackInterface $stack, array $around): bool
+	{
+		$isDeferred = $envelope->last(DispatchAfterCurrentBusStamp::class) !== null;
+		$call = $isDeferred ? array_reverse(array_diff_key(OnceCall::current(), $around))[0] ?? null : null;
+		if ($call === null) {
+			return false;
+		}
+		$problem = $envelope->getMessage()::class . ' has a DispatchAfterCurrentBusStamp inside once(), so a crash '
+			. 'after the commit would lose it. Dispatch it after once(), whether that returns true or false. '
+			. "Alternatively, leave out the stamp, and route the message to doctrine://$call->connection";
+		if ($call->isDevelopment) {
+			$call->refuse($problem);
+		}
+		$key = 'deferred ' . ++$this->deferrals;
+		$this->deferred[$key] = [$envelope, $stack, $call];
+		$call->log->warn($problem);
+		$call->afterTransaction($key, function (bool $isCommitted) use ($key): void {
+			if (!$isCommitted) {
+				unset($this->deferred[$key]);
+			}
+		});
+		return true;
+	}
+
+	/** @return list<Throwable> */
+	private function sendDeferred(): array
+	{
+		[$deferred, $this->deferred] = [$this->deferred, []];
+		$problems = [];
+		foreach ($deferred as [$envelope, $stack, $call]) {
+			try {
+				$this->handle($envelope, $stack);
+			} catch (Throwable $problem) {
+				$problems[] = $problem;
+				// If the handler has failed too, only its own exception is thrown.
+				$call->log->write('error', $envelope->getMessage()::class . ' was deferred inside once(), and has '
+					. 'failed. A retry does not dispatch it again: ' . $problem->getMessage());
+			}
+		}
+		return $problems;
 	}
 }

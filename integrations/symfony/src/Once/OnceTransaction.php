@@ -22,6 +22,7 @@ use RedisLock\Symfony\Support\Connections;
 use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Symfony\Writes\DbalFence;
 use RedisLock\Symfony\Writes\OnceCall;
+use RedisLock\Symfony\Writes\TransactionListeners;
 use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
 use Throwable;
 
@@ -39,6 +40,7 @@ final class OnceTransaction
 		private readonly ?OnceMiddleware $bus = null,
 		private readonly ?LoggerInterface $logger = null,
 		private readonly ?UnsavedChanges $unsaved = null,
+		private readonly bool $isDevelopment = true,
 	) {
 	}
 
@@ -58,8 +60,8 @@ final class OnceTransaction
 		$row = new IdRow($id, $claim?->fence, $prefix);
 		$db = $this->databases->primary($name);
 		// Connect before reading the level, because without auto-commit, connecting begins a transaction.
-		Databases::pdo($db, $name);
-		$call = new OnceCall($id, $name, array_filter([$claim]), $this->databases, $this->logger);
+		$wasOpen = Databases::pdo($db, $name)->inTransaction();
+		$call = new OnceCall($id, $name, array_filter([$claim]), $this->databases, $this->logger, $this->isDevelopment);
 		$level = $db->getTransactionNestingLevel();
 		$discard = DiscardedEntities::watch($this->databases->managers);
 		try {
@@ -73,6 +75,9 @@ final class OnceTransaction
 			);
 		} catch (Throwable $problem) {
 			$discard(fn () => $this->undo($db, $call, $level));
+			if (!$wasOpen && $db->isConnected()) {
+				self::endUncounted($db, $name);
+			}
 			if ($problem instanceof PDOException && $given === null && $call->managersInUse === null) {
 				// Convert to DBAL's exception, on which callers retry. MessageLock::once() keeps PDO's, because its
 				// callers may rely on that.
@@ -96,12 +101,13 @@ final class OnceTransaction
 
 	private function transaction(Connection $db, OnceCall $call, IdRow $row, callable $callback): bool
 	{
-		$this->settleEarlierChanges($db, $call);
+		$this->prepareManagers($db, $call);
 		$db->beginTransaction();
 		$fence = DbalFence::of($db, $call->connection);
 		$caches = new Caches($this->databases, $db);
-		$work = function () use ($db, $call, $caches, $callback): void {
-			$call->beforeCallback($db);
+		$listeners = $fence->listeners ??= new TransactionListeners();
+		$work = function () use ($db, $call, $caches, $listeners, $callback): void {
+			$call->beforeCallback($db, $listeners);
 			$caches->withoutStoringResults(
 				static fn (): mixed => OnceCallback::refuseGenerator(DiscardedEntities::guard($callback)),
 			);
@@ -115,9 +121,10 @@ final class OnceTransaction
 		$db->commit();
 		$this->unsaved?->watch($call->id, $this->databases->managersOf($db));
 		if ($call->hasWritten && $db->isTransactionActive()) {
-			$fence->afterRollback = $caches->evictEntities(...);
+			$listeners->add('caches', static fn (bool $isCommitted) => $isCommitted ? null : $caches->evictEntities());
 		}
 		if (!$hasRun) {
+			$this->refuseEarlierChanges($db, $call);
 			$call->log->skipped($mark);
 		}
 		// This package flags no ID, but a fence table may have flags from Laravel or from version 1.
@@ -130,8 +137,8 @@ final class OnceTransaction
 		return $hasRun;
 	}
 
-	/** Flushes an outer callback's changes, and refuses all others, because no ID covers them. */
-	private function settleEarlierChanges(Connection $db, OnceCall $call): void
+	/** Flushes an outer callback's changes. All others wait, because they commit with the ID if the callback runs. */
+	private function prepareManagers(Connection $db, OnceCall $call): void
 	{
 		$managers = $this->databases->managersOf($db);
 		// Leave the flush to Doctrine if an outer callback has written. That callback may have overwritten a column
@@ -139,12 +146,24 @@ final class OnceTransaction
 		if (!$call->followsCallbacksWrite()) {
 			array_map(ConvertedValues::accept(...), $managers);
 		}
-		$call->earlyChanges = $call->isNested() ? [] : Unflushed::in($managers);
-		// The outer callback's changes must neither depend on this ID nor be lost in its rollback. Other changes are
-		// only refused once the flush writes, because a listener that decrypts a property makes it look changed. The
-		// flush of a closed manager throws, which must happen before the callback.
-		$isClosed = array_filter($managers, static fn ($manager): bool => !$manager->isOpen()) !== [];
-		if ($call->isNested() || $call->earlyChanges !== [] || $isClosed) {
+		// The outer callback's changes must neither depend on this ID nor be lost in its rollback. The flush of a
+		// closed manager throws, which must happen before the callback.
+		if ($call->isNested() || array_filter($managers, static fn ($manager): bool => !$manager->isOpen()) !== []) {
+			$call->watch($db);
+			$this->flush($db);
+		}
+	}
+
+	/**
+	 * A skipped call cannot tell whether these changes repeat the recorded work, so it may neither save nor discard
+	 * them. OnceCall refuses the flush at its first write, because a preFlush listener may undo a difference.
+	 */
+	private function refuseEarlierChanges(Connection $db, OnceCall $call): void
+	{
+		$call->earlyChanges = $call->isNested()
+			? []
+			: Unflushed::changesOfApplication($this->databases->managersOf($db));
+		if ($call->earlyChanges !== []) {
 			$call->watch($db);
 			$this->flush($db);
 			$call->earlyChanges = [];
@@ -170,10 +189,26 @@ final class OnceTransaction
 			if ($call->managersInUse !== null) {
 				$manager->clear();
 			}
-			if (isset($call->managersInUse[spl_object_id($manager)]) || !$manager->isOpen()) {
+			// A change from before the call must neither vanish in silence, nor be saved without its ID.
+			$isInUse = $call->managersInUse === null
+				? Unflushed::changesOfApplication([$manager]) !== []
+				: isset($call->managersInUse[spl_object_id($manager)]);
+			if ($isInUse || !$manager->isOpen()) {
 				$manager->close();
 				$this->connections?->markStale();
 			}
+		}
+	}
+
+	/** DBAL takes a failed commit for the end of its transaction. If that is still open, no later write would commit. */
+	private static function endUncounted(Connection $db, string $name): void
+	{
+		try {
+			if (Databases::pdo($db, $name)->inTransaction()) {
+				Databases::pdo($db, $name)->rollBack();
+			}
+		} catch (PDOException) {
+			$db->close();
 		}
 	}
 

@@ -72,6 +72,7 @@ final class KeptExceptionTest extends FenceTestCase
 			'statement' => static fn ($db) => $once->run('id', static fn () => $db->executeStatement(self::DUPLICATE)),
 			'refusal' => static fn ($db) => $once->run('id', static fn () => $db->executeStatement('COMMIT')),
 			'earlier change' => static function () use ($shop, $once): void {
+				$once->run('id', static fn () => null);
 				$shop->entities->persist(new Note('early'));
 				$once->run('id', static fn () => null);
 			},

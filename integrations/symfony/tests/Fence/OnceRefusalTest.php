@@ -20,7 +20,7 @@ use RedisLock\Tests\Support\Databases;
 use RedisLock\Tests\Support\HostileTexts;
 use Throwable;
 
-/** once() refuses what its transaction cannot cover, in production too. A retry would repeat the handler's payment. */
+/** once() refuses what its transaction cannot cover. The message gets no retry, which would repeat its payment. */
 #[Group('fence')]
 final class OnceRefusalTest extends FenceTestCase
 {
@@ -51,6 +51,7 @@ final class OnceRefusalTest extends FenceTestCase
 	{
 		$url = str_replace('%', '%%', Shop::url(Databases::dsn('mysql')));
 		$this->app = $this->shop('sqlite', [
+			'environment' => 'dev',
 			'redislock' => ['fence_writes' => true],
 			'connections' => ['other' => ['url' => $url]],
 		]);
@@ -77,7 +78,8 @@ final class OnceRefusalTest extends FenceTestCase
 	public function testAnEntityThatChangesBeforeOnce(string $driver): void
 	{
 		$this->start($driver);
-		$this->assertSame([['Refusal'], [0, 0]], [$this->consume($this->changeEarly(...)), $this->app->counters()]);
+		$this->assertSame([['handled'], [1, 1]], [$this->consume($this->changeEarly(...)), $this->app->counters()]);
+		$this->assertSame([['Refusal'], [1, 1]], [$this->consume($this->changeEarly(...)), $this->app->counters()]);
 
 		// The worker's next message finds an open entity manager.
 		$persist = fn () => $this->app->entities->persist(new Note('next'));
@@ -124,6 +126,7 @@ final class OnceRefusalTest extends FenceTestCase
 	public function testALaterFlushDoesNotSaveTheRefusedChange(): void
 	{
 		$this->start('sqlite');
+		$this->app->handle(fn () => $this->step('id', static fn () => null));
 		$this->failureOf(fn () => $this->app->handle($this->changeEarly(...)));
 		$this->assertSame('EntityManagerClosed', Shop::cause($this->failureOf($this->app->entities->flush(...))));
 		$this->assertSame([0, 0], $this->app->counters());
@@ -163,7 +166,7 @@ final class OnceRefusalTest extends FenceTestCase
 	private function start(string $driver, array $settings = []): void
 	{
 		$this->app = $this->shop($driver, [
-			'environment' => 'prod',
+			'environment' => 'dev',
 			'redislock' => $settings + ['fence_writes' => true, 'unfenced_tables' => ['listed']],
 			'connections' => ['other' => ['driver' => 'pdo_sqlite', 'memory' => true]],
 		]);

@@ -51,6 +51,12 @@ final class Kernel extends BaseKernel
 		}
 	}
 
+	/** Each of these environments is one for tests, where once() refuses what production only logs. */
+	protected function getKernelParameters(): array
+	{
+		return ['kernel.environment' => 'test'] + parent::getKernelParameters();
+	}
+
 	private function configureContainer(ContainerConfigurator $container): void
 	{
 		$hasBus = in_array($this->environment, ['bus', 'prefixed'], true);
