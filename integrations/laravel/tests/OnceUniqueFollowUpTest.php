@@ -16,10 +16,11 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Once;
+use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\LostException;
 
-/** A unique job that a once() callback dispatches is queued once, also if an earlier attempt was rolled back. */
+/** A unique job that a once() callback dispatches is queued once, also if an earlier attempt did not commit. */
 final class OnceUniqueFollowUpTest extends RunTestCase
 {
 	public static function setUps(): iterable
@@ -67,6 +68,28 @@ final class OnceUniqueFollowUpTest extends RunTestCase
 		$this->assertSame(1, Queue::size());
 	}
 
+	#[TestWith(['pgsql', 'database', false])]
+	#[TestWith(['mysql', 'database', true])]
+	#[TestWith(['sqlite', 'redis', true])]
+	public function testOnlyTheRetryDispatchesAfterAKill(string $kind, string $queue, bool $afterCommit): void
+	{
+		$this->prepare($kind, 'redislock', $queue, $afterCommit);
+		$settings = var_export(config()->getMany(['database', 'cache', 'queue']), true);
+		$worker = $this->phpProcess('-r', Process::EVALUATE, "config($settings);" . <<<'PHP'
+			RedisLock\Laravel\Once::run('a', function () {
+				App\Jobs\UniqueJob::dispatch('receipt');
+				posix_kill(getmypid(), SIGKILL);
+			});
+			PHP);
+		$this->assertSame(-SIGKILL, $worker->wait(), $worker->output());
+		$dispatch = static fn () => UniqueJob::dispatch('receipt') && UniqueJob::dispatch('receipt');
+		// For all that another ID knows, the first callback is still running.
+		Once::run('b', $dispatch);
+		$this->assertSame(0, Queue::size());
+		Once::run('a', $dispatch);
+		$this->assertSame([1, true], [Queue::size(), self::isLocked(new UniqueJob('receipt'))]);
+	}
+
 	public function testARejectedCommitFreesTheLock(): void
 	{
 		$this->prepare('pgsql', 'stock', 'database', false);
@@ -98,8 +121,10 @@ final class OnceUniqueFollowUpTest extends RunTestCase
 				Once::run($id, static fn () => [(bool) $callback($job), throw new DomainException()]);
 			$this->assertThrows($fails, DomainException::class);
 			$this->assertTrue(self::isLocked($job), $id);
-			Once::run($id, static fn () => UniqueJob::dispatch($id));
+			Once::run($id, static fn () => UniqueJob::dispatch($id)->onConnection($job->connection));
 			$this->assertSame(2, Queue::size(), $id);
+			$this->assertSame($id === 'Redis has the job' ? 1 : 0, Queue::connection('redis')->size(), $id);
+			Queue::connection('redis')->clear($this->id);
 		}
 
 		$this->assertThrows(static fn () => Once::run('committed', static function (): void {

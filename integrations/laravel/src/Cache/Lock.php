@@ -23,6 +23,7 @@ use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\FailureException;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Config\Extension;
+use RedisLock\Laravel\Unique\KilledDispatch;
 use RedisLock\Laravel\Unique\OwnDispatchLock;
 use RedisLock\Laravel\Unique\FollowedLock;
 use RedisLock\Laravel\Unique\UniqueJobs;
@@ -398,6 +399,9 @@ final class Lock extends BaseLock implements FollowedLock, LiveLock
 		if ($fence === null) {
 			// Another process may have extended an earlier lock of this object, and release() still has to free that.
 			[$this->taken, $this->mutex, $this->isScoped] = $before;
+			if ($isUnique && KilledDispatch::release($this->context->client, $this->context->connection->retry(), $this->name, $this->longName ?? $this->name)) {
+				return $this->take($wait, $isScoped);
+			}
 			$isUnique && $this->context->uniqueJobs->refused($this->longName ?? $this->name);
 			return false;
 		}
@@ -586,7 +590,7 @@ final class Lock extends BaseLock implements FollowedLock, LiveLock
 			}
 			$lease ??= min($this->lease($this->seconds), Extension::MAX_TTL);
 			// A task can outlive this process, so its lock only names a holder while that holder renews it.
-			$label = $this->nonce ?? ($this->taskLease === null ? $this->label : null);
+			$label = $this->nonce ?? ($this->taskLease === null ? $this->label : null) ?? KilledDispatch::label($this->longName ?? $this->name);
 			$details = $label === null ? [] : ['label' => $label];
 			return $client->lock($this->name, $lease, $isScoped, ...$details);
 		} catch (ValueError $problem) {
