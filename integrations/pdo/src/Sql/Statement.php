@@ -50,6 +50,7 @@ final class Statement
 	/** A SELECT that neither changes the session nor asks about the statement before it. */
 	public readonly bool $isPlainRead;
 
+	/** Unless it is a script, its lists of IDs may be shortened, so such a text must not be sent. */
 	public readonly SqlText $text;
 
 	/** Whether the server might split the text into statements differently than we do. */
