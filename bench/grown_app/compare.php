@@ -1,0 +1,125 @@
+<?php
+
+declare(strict_types=1);
+
+// For bench/grown. Runs each application once for each column and size, prints the costs, and checks them.
+
+namespace RedisLock\Bench\Grown;
+
+use RedisLock\Pdo\Schema;
+use RuntimeException;
+
+require getenv('BENCH_LARAVEL') . '/autoload.php';
+require __DIR__ . '/Database.php';
+
+const COLUMNS = ['control', 'last release', 'this tree'];
+const MAX_GROWTH = 0.1;
+const MAX_QUERY_RATIO = 1.4;
+
+/** A deeper index, or a row version that is still to be pruned, can cost a few rows. */
+const SPARE_ROWS = 10;
+
+/** @return list<string> */
+function php(): array
+{
+	return [
+		...explode("\n", trim((string) getenv('BENCH_PHP'))),
+		// Code from the file cache runs at another speed than code that has just been compiled.
+		'-d', 'opcache.file_cache=', '-d', 'opcache.file_cache_only=0', '-d', 'opcache.file_update_protection=0',
+		'-d', 'redislock.timeout=30', '-d', 'memory_limit=-1',
+	];
+}
+
+/** @return array<string, array<string, array<string, float>>> by interface, column and unit */
+function measure(string $driver): array
+{
+	$callgrind = getenv('BENCH_QUICK') ? [] : [
+		'valgrind', '-q', '--tool=callgrind', '--smc-check=all-non-file', '--dump-before=getppid',
+		'--callgrind-out-file=' . getenv('BENCH_FOLDER') . '/callgrind.%p',
+	];
+	$costs = [];
+	foreach (['laravel', 'symfony', 'plain'] as $application) {
+		foreach (COLUMNS as $column) {
+			$command = [...$callgrind, ...php(), __DIR__ . "/$application.php", $driver, $column];
+			exec(implode(' ', array_map(escapeshellarg(...), $command)), $lines, $status);
+			$result = $status === 0 ? json_decode((string) end($lines), true) : null;
+			foreach ($result ?? throw new RuntimeException(implode("\n", $lines)) as $interface => $cost) {
+				$costs[$interface][$column] = $cost;
+			}
+		}
+	}
+	return $costs;
+}
+
+/** @param array<string, array<string, array<string, float>>> $costs */
+function show(string $title, array $costs): void
+{
+	$units = array_keys($costs['a job']['control']);
+	echo "\n| $title | ", implode(' | ', $units), " |\n|---", str_repeat('|---', count($units)), "|\n";
+	foreach ($costs as $interface => $columns) {
+		echo "| $interface |";
+		foreach ($units as $unit) {
+			$format = static fn (string $column): string => match (true) {
+				!isset($columns[$column]) => '–',
+				$unit === 'instructions' => number_format($columns[$column][$unit] / 1000) . 'k',
+				default => number_format($columns[$column][$unit]),
+			};
+			echo ' ', implode(' / ', array_map($format, COLUMNS)), ' |';
+		}
+		echo "\n";
+	}
+}
+
+/**
+ * @param array<string, array<string, array<string, float>>> $small
+ * @param array<string, array<string, array<string, float>>> $large
+ * @return iterable<string> the bars that this tree misses
+ */
+function misses(array $small, array $large): iterable
+{
+	foreach ($small as $interface => ['control' => $control, 'this tree' => $ours]) {
+		['control' => $laterControl, 'this tree' => $later] = $large[$interface];
+		foreach ($ours as $unit => $cost) {
+			// Laravel's own search for the next job grows with the backlog.
+			$growth = ($later[$unit] - $cost) - ($laterControl[$unit] - $control[$unit]);
+			$base = str_starts_with($interface, 'a job') && $unit === 'rows' ? $cost - $control[$unit] : $cost;
+			if ($growth > MAX_GROWTH * $base + ($unit === 'rows' ? SPARE_ROWS : 0)) {
+				yield "$interface: $growth more $unit in the larger application";
+			}
+		}
+		if ($ours['connections'] > 1) {
+			yield "$interface: more than one connection";
+		}
+	}
+	['control' => $control, 'this tree' => $ours] = $large['a query with a new list of IDs'];
+	if (isset($ours['instructions']) && $ours['instructions'] > MAX_QUERY_RATIO * $control['instructions']) {
+		yield 'a query with a new list of IDs: too many instructions';
+	}
+	['control' => $control, 'this tree' => $ours] = $large['the plain call in a worker'];
+	if ($ours['round trips'] > $control['round trips'] + 1) {
+		yield 'the plain call: too many round trips';
+	}
+}
+
+echo 'Each cell has the ', implode(' / ', COLUMNS), ".\n";
+$hasMissed = false;
+foreach (array_slice($_SERVER['argv'], 1) as $driver) {
+	$database = new Database($driver);
+	$command = [...php(), __DIR__ . '/relay.php', $database->relaySocket, $database->socket, $database->relayCounts];
+	$relay = proc_open($command, [['pipe', 'r']], $pipes) ?: throw new RuntimeException('The relay has not started');
+	while (!is_file($database->relayCounts) && proc_get_status($relay)['running']) {
+		usleep(10_000);
+	}
+	$database->create(Schema::create(...));
+	$costs = [];
+	foreach ([1, 10] as $scale) {
+		$database->growTo($scale);
+		show(($driver === 'pgsql' ? 'PostgreSQL' : 'MariaDB') . ", size $scale", $costs[] = measure($driver));
+	}
+	foreach (misses(...$costs) as $miss) {
+		echo "\nMissed for $miss\n";
+		$hasMissed = true;
+	}
+	proc_close($relay);
+}
+exit((int) $hasMissed);

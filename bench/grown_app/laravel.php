@@ -1,0 +1,155 @@
+<?php
+
+declare(strict_types=1);
+
+// Laravel's interfaces. The control lacks the package, and uses WithoutOverlapping, Cache::lock() and a transaction.
+
+namespace RedisLock\Bench\Grown;
+
+use Closure;
+use Illuminate\Contracts\Console\Kernel;
+use Illuminate\Contracts\Http\Kernel as HttpKernel;
+use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Database\Eloquent\Model;
+use Illuminate\Database\Eloquent\Relations\HasMany;
+use Illuminate\Foundation\Application;
+use Illuminate\Foundation\Queue\Queueable;
+use Illuminate\Http\Request;
+use Illuminate\Queue\Middleware\WithoutOverlapping;
+use Illuminate\Queue\WorkerOptions;
+use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Route;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\FencedRoute;
+use RedisLock\Laravel\RedisLockServiceProvider;
+use RuntimeException;
+
+require getenv('BENCH_LARAVEL') . '/autoload.php';
+require __DIR__ . '/Database.php';
+require __DIR__ . '/Meter.php';
+
+final class Item extends Model
+{
+}
+
+final class Order extends Model
+{
+	/** @var bool */
+	public $timestamps = false;
+
+	/** @return HasMany<Item, $this> */
+	public function items(): HasMany
+	{
+		return $this->hasMany(Item::class);
+	}
+
+	/** An eager load, a query with a function, and a write. */
+	public static function settle(): void
+	{
+		$order = self::query()->with('items')->findOrFail(7);
+		$order->increment('cents', (int) $order->items()->sum('cents'));
+	}
+}
+
+final class Settle implements ShouldQueue
+{
+	use Queueable;
+
+	public static int $done = 0;
+
+	public function __construct(public Order $order, public object $lock)
+	{
+	}
+
+	/** @return list<object> */
+	public function middleware(): array
+	{
+		return [$this->lock];
+	}
+
+	public function handle(): void
+	{
+		Order::settle();
+		self::$done++;
+	}
+}
+
+function boot(Meter $meter): void
+{
+	$isControl = $meter->column === 'control';
+	mkdir(($base = getenv('BENCH_FOLDER') . '/' . getmypid()) . '/bootstrap/cache', recursive: true);
+	$app = Application::configure($base)->withProviders($isControl ? [] : [RedisLockServiceProvider::class], false)
+		->withMiddleware()->withExceptions()->create();
+	$app->make(Kernel::class)->bootstrap();
+	$database = $meter->database;
+	$redis = ['host' => '127.0.0.1', 'port' => getenv('TEST_REDIS_PORT')];
+	$place = $database->driver === 'pgsql'
+		? ['driver' => 'pgsql', 'host' => dirname($database->relaySocket)]
+		: ['driver' => 'mariadb', 'unix_socket' => $database->relaySocket, 'password' => ''];
+	config([
+		'logging.default' => 'stderr',
+		'cache.default' => 'redis',
+		'cache.stores.redis.driver' => $isControl ? 'redis' : 'redislock',
+		'database.redis' => ['client' => 'phpredis', 'default' => $redis, 'cache' => $redis],
+		'database.default' => 'main',
+		'database.connections.main' => $place + ['username' => $database->user, 'database' => Database::NAME],
+		'queue.default' => 'database',
+	]);
+}
+
+function workOneJob(): void
+{
+	$before = Settle::$done;
+	app('queue.worker')->runNextJob('database', 'default', new WorkerOptions(sleep: 0));
+	if (Settle::$done === $before) {
+		throw new RuntimeException('No job has run');
+	}
+}
+
+/** Each query has IDs that no earlier one had. */
+function loadItems(): void
+{
+	static $first = 0;
+	for ($done = 0; $done < 20; $done++) {
+		$first++;
+		DB::table('items')->whereIntegerInRaw('items.order_id', [$first, $first + 1, $first + 2])->get();
+	}
+}
+
+$meter = new Meter();
+$meter->loadPackages();
+boot($meter);
+$isControl = $meter->column === 'control';
+$locked = static fn (Closure $work): mixed =>
+	$isControl ? Cache::lock('order:7', 30)->block(2, $work) : (new Fenced('order:7'))->run($work);
+$once = static fn (): mixed => $isControl
+	? DB::transaction(Order::settle(...))
+	: Fenced::once('payment:' . uniqid(), Order::settle(...));
+Route::post('/', $isControl ? static fn () => $locked(Order::settle(...)) : Order::settle(...))
+	->middleware($isControl ? [] : [FencedRoute::class . ':order:7']);
+$kernel = app(HttpKernel::class);
+$job = static function (Closure $fenced) use ($meter, $isControl): array {
+	// The backlog's delay is long enough for any run, and must be within that of this job.
+	$lock = $isControl ? new WithoutOverlapping('7') : $fenced()->releaseAfter(1, 50_000);
+	$copies = static fn (int $count): array => array_fill(0, $count, new Settle(Order::query()->findOrFail(7), $lock));
+	return $meter->worker(workOneJob(...), static fn (int $count): mixed => app('queue')->bulk($copies($count)));
+};
+
+// The difference between work with two series of queries and with one leaves out the lock itself.
+$short = $meter->worker(static fn () => $locked(loadItems(...)));
+$long = $meter->worker(static fn () => $locked(static fn () => array_map(loadItems(...), [1, 2])));
+$query = [];
+foreach ($long as $unit => $cost) {
+	$query[$unit] = ($cost - $short[$unit]) / 20;
+}
+echo json_encode([
+	'a job' => $job(static fn () => new Fenced('order:7')),
+	'a job with `writes()`' => $job(static fn () => Fenced::writes('order:7')),
+	'a route' => $meter->request(
+		static fn () => $kernel->handle(Request::create('/', 'POST'))->isOk() ?: throw new RuntimeException('Not OK'),
+	),
+	'`run()`' => $meter->request(static fn () => $locked(Order::settle(...))),
+	'`once()` in `run()`' => $meter->request(static fn () => $locked($once)),
+	'a query with a new list of IDs' => $query,
+]);
