@@ -17,7 +17,9 @@ $redis->must(...explode(' ', "ACL SETUSER app on >pw ~t:* ~{t:*}:redislock:* ~{*
 $client = new RedisLock\Client($server->dsn('app:pw'), 't:', 20.0, 20.0);
 check_provider($client);
 same([], $redis->must('ACL', 'LOG'), 'no new permission');
-same([], $redis->must('KEYS', '*details*'), 'details are deleted with their lock');
+// A forced release of permits leaves its own record in such a key.
+$isDetails = fn (string $key): bool => preg_match('/^broken \d+$/D', $redis->must('GET', $key)) !== 1;
+same([], array_filter($redis->must('KEYS', '*details*'), $isDetails), 'details are deleted with their lock');
 
 foreach (KINDS as $kind) {
 	$lock = take($client, $kind, "over:$kind");

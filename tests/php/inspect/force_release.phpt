@@ -37,7 +37,8 @@ $reader = $client->lock('shared', 60.0);
 $fence = $reader->acquireRead();
 check(!isset($client->inspect('shared', details: true)['broken']), 'a shared lock that nobody has broken');
 $client->forceRelease('shared');
-$later = $client->lock('shared', 60.0)->acquireRead();
+$next = $client->lock('shared', 60.0);
+$later = $next->acquireRead();
 between($fence + 1, $later, $client->inspect('shared', details: true)['broken'], 'only the earlier reader was broken');
 done();
 ?>
