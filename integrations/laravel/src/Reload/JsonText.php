@@ -50,6 +50,12 @@ final class JsonText
 		return $json->read() === null ? [] : $json->members;
 	}
 
+	/** A JSON column may write 1.0 as 1. */
+	public static function plainNumber(mixed $value): mixed
+	{
+		return is_float($value) && abs($value) < 2 ** 53 && $value === floor($value) ? (int) $value : $value;
+	}
+
 	private function read(): ?string
 	{
 		try {
@@ -72,7 +78,7 @@ final class JsonText
 			// PHP writes an empty object back as an empty array.
 			return $this->skip('}') ? '[]' : $this->object($depth);
 		}
-		return serialize(StoredValue::sorted($this->scalar()));
+		return serialize(self::plainNumber($this->scalar()));
 	}
 
 	private function items(int $depth): string

@@ -100,13 +100,13 @@ final class StoredValue
 		return $cast($stored) === $cast($known);
 	}
 
-	/** A JSON column has its own order of keys, and may write 1.0 as 1. */
-	public static function sorted(mixed $value): mixed
+	/** A JSON column has its own order of keys. */
+	private static function sorted(mixed $value): mixed
 	{
 		if (is_array($value)) {
 			ksort($value, SORT_STRING);
 			return array_map(self::sorted(...), $value);
 		}
-		return is_float($value) && abs($value) < 2 ** 53 && $value === floor($value) ? (int) $value : $value;
+		return JsonText::plainNumber($value);
 	}
 }
