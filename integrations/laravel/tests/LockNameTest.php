@@ -31,14 +31,23 @@ final class LockNameTest extends RunTestCase
 				$captured = Counter::find(2);
 				Fenced::writes("counter:$captured")->run(static fn () => $captured);
 			},
-			static fn () => new Fenced('counter:' . Counter::find(2)->forceFill(['created_at' => now()])),
 		];
 		foreach ($forms as $number => $form) {
 			$refusal = rescue($form, static fn (InvalidArgumentException $it) => $it->getMessage(), report: false);
 			$this->assertStringContainsString('"order:{$this->order->id}"', print_r($refusal, true), "no. $number");
 		}
-		foreach ([['id' => $local->id], ['filter' => ['a}->b' => 1]], ['updated_at' => '2027-01-01']] as $filters) {
+		foreach ([['id' => $local->id], ['filter' => ['a}->b' => 1]], ['created_at' => now()]] as $filters) {
 			$this->assertTrue(Fenced::writes('report:' . json_encode($filters))->run(static fn () => $local->exists));
+		}
+	}
+
+	public function testAVisitorsTextIsNoModel(): void
+	{
+		$this->useDatabase('sqlite');
+		$search = static fn (Counter $nearby, string $text) =>
+			Fenced::writes("search:$text")->run(static fn () => [$nearby->id, $text]);
+		foreach (['{"a":1}->id', '{"created_at":"2027-01-01T00:00:00.000000Z"}', (string) Counter::find(1)] as $text) {
+			$this->assertSame([1, $text], $search(Counter::find(1), $text));
 		}
 	}
 

@@ -11,15 +11,12 @@ use ReflectionFunction;
 
 /**
  * Refuses a lock name that contains a model. PHP turns a model into its JSON, so the name would change with the row,
- * and exclude nobody. Other JSON, such as that of a report's filters, is a good name.
+ * and exclude nobody. Other JSON, such as that of a report's filters, is a good name, whatever it looks like.
  *
  * @internal
  */
 final class ModelAsName
 {
-	/** What "$this->order->id" leaves without its braces, and the timestamps that only a model has in this form. */
-	private const SIGNS = '/\{".*(?:\}\]?->\w+(?!.*["}])|"created_at":"[\d-]+T[\d:]+\.\d{6}Z")/s';
-
 	/** From here to the middleware() method or the controller that has named the lock. */
 	private const DEPTH = 7;
 
@@ -37,7 +34,7 @@ final class ModelAsName
 	{
 		$frames = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, self::DEPTH);
 		$nearby = [...array_column($frames, 'object'), ...array_merge(...array_column($frames, 'args'))];
-		if (preg_match(self::SIGNS, $name) === 1 || self::isAmong($name, $nearby, depth: 3)) {
+		if (self::isAmong($name, $nearby)) {
 			throw self::refusal();
 		}
 	}
@@ -45,36 +42,54 @@ final class ModelAsName
 	/** Looks for the model among the variables of a callback. */
 	public static function refuseCaptured(string $name, Closure $callback): void
 	{
-		if (self::isAmong($name, (new ReflectionFunction($callback))->getClosureUsedVariables(), depth: 3)) {
+		if (self::isAmong($name, (new ReflectionFunction($callback))->getClosureUsedVariables())) {
 			throw self::refusal();
 		}
 	}
 
 	/** @param array<mixed> $values */
-	private static function isAmong(string $name, array $values, int $depth): bool
+	private static function isAmong(string $name, array $values): bool
 	{
-		foreach ($values as $value) {
-			if ($value instanceof Model && self::isIn($name, $value)) {
+		$nearby = iterator_to_array(self::within($values, depth: 3), preserve_keys: false);
+		$texts = array_filter($nearby, static fn (mixed $one): bool => is_string($one) && $one !== $name);
+		foreach ($nearby as $value) {
+			$json = $value instanceof Model ? self::jsonIn($name, $value) : null;
+			// A visitor can copy a model's JSON into a text.
+			$explains = static fn (string $text): bool => str_contains($text, (string) $json)
+				&& str_contains($name, $text);
+			if ($json !== null && array_filter($texts, $explains) === []) {
 				return true;
-			}
-			$inner = $value instanceof Model ? $value->getRelations() : $value;
-			if ($depth > 0 && !is_scalar($inner) && !$inner instanceof Closure) {
-				$members = is_array($inner) ? array_slice($inner, 0, self::MAX_MEMBERS) : (array) $inner;
-				if (self::isAmong($name, $members, $depth - 1)) {
-					return true;
-				}
 			}
 		}
 		return false;
 	}
 
-	private static function isIn(string $name, Model $model): bool
+	/**
+	 * @param array<mixed> $values
+	 * @return iterable<Model|string>
+	 */
+	private static function within(array $values, int $depth): iterable
+	{
+		foreach ($values as $value) {
+			if ($value instanceof Model || is_string($value)) {
+				yield $value;
+			}
+			$inner = $value instanceof Model ? $value->getRelations() + $value->getRawOriginal() : $value;
+			if ($depth > 0 && !is_scalar($inner) && !$inner instanceof Closure) {
+				$members = is_array($inner) ? array_slice($inner, 0, self::MAX_MEMBERS) : (array) $inner;
+				yield from self::within($members, $depth - 1);
+			}
+		}
+	}
+
+	/** @return string|null the model's JSON, if the name contains it */
+	private static function jsonIn(string $name, Model $model): ?string
 	{
 		// Serialize only a model whose key is in the name, because its accessors may send queries.
 		$key = array_intersect_key($model->getAttributes(), array_flip((array) $model->getKeyName()));
 		$mayBe = $key === [] || str_contains($name, trim((string) json_encode($key), '{}'))
 			|| array_intersect(array_keys($key), $model->getHidden()) !== [];
 		$json = $mayBe ? rescue($model->toJson(...), '', report: false) : '';
-		return str_starts_with($json, '{"') && str_contains($name, $json);
+		return str_starts_with($json, '{"') && str_contains($name, $json) ? $json : null;
 	}
 }
