@@ -7,6 +7,8 @@ namespace RedisLock\Laravel\Routing;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Http\Request;
+use Illuminate\Support\Arr;
+use Illuminate\Support\Str;
 use RedisLock\Laravel\Reload\Constraints;
 use RedisLock\Laravel\Support\QueryHooks;
 use WeakMap;
@@ -27,10 +29,17 @@ final class BeforeLock
 	/** @var WeakMap<Model, array<mixed>> the models that a test has brought along, each with its relations */
 	private WeakMap $fromTest;
 
+	/** @var WeakMap<Model, list<mixed>> the arguments of each loadAggregate() */
+	private WeakMap $aggregates;
+
+	/** @var array<string, array<string, true>> by class: the relations that were loaded with a list of columns */
+	private array $partial = [];
+
 	private function __construct()
 	{
 		$this->constraints = new Constraints();
 		$this->fromTest = new WeakMap();
+		$this->aggregates = new WeakMap();
 	}
 
 	/**
@@ -51,13 +60,14 @@ final class BeforeLock
 	{
 		$before = self::of($request);
 		$reference = WeakReference::create($request);
-		QueryHooks::$active[self::class] = static function () use ($before, $reference): void {
+		QueryHooks::$active[self::class] = static function (mixed $db, string $sql) use ($before, $reference): void {
 			// The request may have been refused before its lock.
 			if ($reference->get() === app('request')) {
-				$before->constraints->record(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, 24));
+				$before->record(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, 24), $sql);
 			} else {
 				unset(QueryHooks::$active[self::class]);
 				$before->constraints = new Constraints();
+				$before->aggregates = new WeakMap();
 			}
 		};
 	}
@@ -77,6 +87,52 @@ final class BeforeLock
 		$relations = $this->fromTest[$model] ?? null;
 		return $relations !== null && ($relation === null
 			|| (array_key_exists($relation, $relations) && $relations[$relation] === $model->getRelation($relation)));
+	}
+
+	/**
+	 * @param array<Model> $models
+	 * @return array<list<mixed>> the arguments of each loadAggregate() for them, on which loadCount() and its kin rely
+	 */
+	public function aggregatesOf(array $models): array
+	{
+		$calls = [];
+		foreach ($models as $model) {
+			foreach ($this->aggregates[$model] ?? [] as $arguments) {
+				// A loop may have made the same call for each model.
+				$relations = array_map(
+					static fn (mixed $one): mixed => is_object($one) ? spl_object_id($one) : $one,
+					Arr::dot($arguments),
+				);
+				$calls[serialize($relations)] = $arguments;
+			}
+		}
+		return $calls;
+	}
+
+	public function wasPartial(Model $owner, string $relation): bool
+	{
+		return isset($this->partial[$owner::class][$relation]);
+	}
+
+	/** @param list<array<string, mixed>> $frames with their objects and arguments */
+	private function record(array $frames, string $sql): void
+	{
+		$this->constraints->record($frames);
+		foreach ($frames as $frame) {
+			if ($frame['function'] === 'loadAggregate' && ($frame['object'] ?? null) instanceof Collection) {
+				foreach ($frame['object'] as $model) {
+					$this->aggregates[$model] = [...$this->aggregates[$model] ?? [], $frame['args']];
+				}
+				return;
+			}
+			if ($frame['function'] === 'eagerLoadRelation') {
+				[$owners, $name] = $frame['args'];
+				if ($owners !== [] && !str_contains(Str::before($sql, ' from '), '*')) {
+					$this->partial[reset($owners)::class][(string) $name] = true;
+				}
+				return;
+			}
+		}
 	}
 
 	private static function of(Request $request): self

@@ -148,7 +148,7 @@ final class EarlyRelations
 	 * @param non-empty-list<Model> $copies
 	 * @return list<Model>
 	 */
-	private static function load(array $copies, string $name, ?Closure $closure = null): array
+	public static function load(array $copies, string $name, ?Closure $closure = null): array
 	{
 		// A relation can depend on its owner's attributes, which an eager load does not give it.
 		$load = static fn (): mixed => count($copies) === 1 && $closure === null
@@ -166,7 +166,7 @@ final class EarlyRelations
 		return array_filter($changes, $isPlain, ARRAY_FILTER_USE_KEY);
 	}
 
-	private static function identity(Model $model): ?string
+	public static function identity(Model $model): ?string
 	{
 		$key = RowKey::of($model);
 		return $key === null ? null : "{$model->getTable()} $key";
@@ -200,7 +200,16 @@ final class EarlyRelations
 	 */
 	private static function related(array $owners, string $name): array
 	{
-		$related = collect($owners)->map(static fn (Model $one): mixed => $one->getRelation($name))->flatten(1);
+		return self::stored(array_map(static fn (Model $one): mixed => $one->getRelation($name), $owners));
+	}
+
+	/**
+	 * @param list<mixed> $relations the values of loaded relations
+	 * @return list<Model>
+	 */
+	public static function stored(array $relations): array
+	{
+		$related = collect($relations)->flatten(1);
 		return array_values($related->filter(static fn ($one): bool => $one instanceof Model && $one->exists)->all());
 	}
 }

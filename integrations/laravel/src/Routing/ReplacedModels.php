@@ -1,0 +1,200 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Routing;
+
+use Illuminate\Database\Eloquent\Collection;
+use Illuminate\Database\Eloquent\Model;
+use Illuminate\Database\Eloquent\Relations\Pivot;
+use Illuminate\Support\Arr;
+use LogicException;
+use RedisLock\Laravel\Reload\Merge;
+use Symfony\Component\HttpKernel\Exception\ConflictHttpException;
+
+/**
+ * The reload of a user replaces its related models with new objects. This hides in those what the old ones did not
+ * show, and computes their aggregates again. Any other added value is refused: it can be a flag that must stay, or a
+ * sum that is outdated. A relation that needs none of this stays unloaded until it is used.
+ *
+ * @internal
+ */
+final class ReplacedModels
+{
+	/** @var array<int, array<mixed>> by object ID: the relations that each model had before the reload */
+	private array $relations = [];
+
+	/** Call this before the user's reload. */
+	public function __construct(
+		private readonly Model $user,
+		private readonly BeforeLock $before,
+		private readonly string $label,
+	) {
+		$this->remember($user);
+	}
+
+	/** Call this after the user's reload. */
+	public function carryOver(): void
+	{
+		$this->below([$this->user], [$this->user], []);
+	}
+
+	private function remember(mixed $value): void
+	{
+		if ($value instanceof Model && !isset($this->relations[spl_object_id($value)])) {
+			$this->relations[spl_object_id($value)] = $value->getRelations();
+			array_map($this->remember(...), $value->getRelations());
+		} elseif (is_iterable($value)) {
+			array_map($this->remember(...), collect($value)->all());
+		}
+	}
+
+	/**
+	 * @param list<Model> $old the models of one relation, so that one query serves all of them
+	 * @param list<Model> $new those that have taken their place
+	 * @param array<int, Model> $parents by object ID, because relations can lead back to them
+	 * @return bool whether anything was carried over
+	 */
+	private function below(array $old, array $new, array $parents): bool
+	{
+		$parents += self::byId($old) + self::byId($new);
+		$groups = [];
+		foreach ($old as $owner) {
+			foreach ($this->relations[spl_object_id($owner)] ?? [] as $name => $loaded) {
+				$groups[$owner::class][$name][] = $loaded;
+			}
+		}
+		$hasCarried = false;
+		foreach ($groups as $class => $relations) {
+			$owners = array_values(array_filter($new, static fn (Model $one): bool => $one::class === $class));
+			if ($owners === []) {
+				continue;
+			}
+			foreach ($relations as $name => $loaded) {
+				$hasCarried = $this->relation($owners, (string) $name, $loaded, $parents) || $hasCarried;
+			}
+		}
+		return $hasCarried;
+	}
+
+	/**
+	 * @param non-empty-list<Model> $owners new models of one class
+	 * @param list<mixed> $loaded what the old ones had in the relation
+	 * @param array<int, Model> $parents
+	 */
+	private function relation(array $owners, string $name, array $loaded, array $parents): bool
+	{
+		$isOfRequest = fn (Model $one): bool => !$this->before->isFromTest($one);
+		$old = array_filter(array_diff_key(self::byId(EarlyRelations::stored($loaded)), $parents), $isOfRequest);
+		// A closure is repeated, and selects its columns again.
+		$wasPartial = $this->before->wasPartial($owners[0], $name)
+			&& !$this->before->constraints->of($owners[0], $name);
+		if ($old === [] && !$wasPartial) {
+			return false;
+		}
+		$unloaded = array_values(array_filter($owners, static fn (Model $one): bool => !$one->relationLoaded($name)));
+		if ($unloaded !== [] && Merge::relation($owners[0], $name) === null) {
+			$this->refuse($name, 'its models');
+		}
+		// A relation that depends on its owner's attributes only works if it is loaded lazily.
+		$isEager = $unloaded !== [] && $this->before->constraints->wasEager($owners[0], $name);
+		foreach ($isEager ? [$unloaded] : array_chunk($unloaded, 1) as $batch) {
+			EarlyRelations::load($batch, $name);
+		}
+		$current = array_map(static fn (Model $one): mixed => $one->getRelations()[$name] ?? null, $owners);
+		$new = array_diff_key(self::byId(EarlyRelations::stored($current)), $parents);
+		$hasCarried = $this->members($name, $old, array_diff_key($new, $old), $wasPartial);
+		$hasCarried = $this->below(array_values($old), array_values($new), $parents) || $hasCarried;
+		foreach ($hasCarried ? [] : $unloaded as $owner) {
+			$owner->unsetRelation($name);
+		}
+		return $hasCarried;
+	}
+
+	/**
+	 * @param array<Model> $old
+	 * @param array<Model> $new
+	 */
+	private function members(string $name, array $old, array $new, bool $wasPartial): bool
+	{
+		$hasCarried = false;
+		$oldByClass = collect($old)->groupBy(static fn (Model $one): string => $one::class);
+		foreach (collect($new)->groupBy(static fn (Model $one): string => $one::class) as $class => $models) {
+			$peers = $oldByClass[$class] ?? collect();
+			if ($peers->isEmpty() && $wasPartial) {
+				$this->refuse($name, 'its list of columns');
+			}
+			foreach ($this->before->aggregatesOf($peers->all()) as $arguments) {
+				(new Collection($models->all()))->loadAggregate(...$arguments);
+				$hasCarried = true;
+			}
+			$byRow = $peers->groupBy(static fn (Model $one): string => (string) EarlyRelations::identity($one));
+			foreach ($models as $model) {
+				$row = EarlyRelations::identity($model);
+				// A new row is treated like the others.
+				$twins = $byRow[$row ?? ''] ?? $peers;
+				foreach ($row === null ? $twins->take(1) : $twins as $twin) {
+					$lost = self::lostValue($twin, $model);
+					if ($lost !== null) {
+						$this->refuse($name, "its attribute \"$lost\"");
+					}
+					$hasCarried = $this->hideLike($twin, $model) || $hasCarried;
+				}
+			}
+		}
+		return $hasCarried;
+	}
+
+	/** @return array-key|null the name of an attribute or a public property that only the old model has been given */
+	private static function lostValue(Model $old, Model $new): int|string|null
+	{
+		$attributes = array_filter($old->getAttributes(), static fn (mixed $value): bool => $value !== null);
+		// An attribute that was set can have the name of a column that was not selected.
+		$shadows = array_intersect_key(array_diff_key($attributes, $old->getRawOriginal()), $new->getRawOriginal());
+		$own = static fn (Model $one): array => array_map(
+			serialize(...),
+			array_filter(array_diff_key(get_object_vars($one), get_class_vars(Pivot::class)), is_scalar(...)),
+		);
+		// A listener may fill a property from the row, so only the same row must have the same value.
+		$isSameRow = EarlyRelations::identity($old) === EarlyRelations::identity($new);
+		$properties = $isSameRow ? array_diff_assoc($own($old), $own($new)) : array_diff_key($own($old), $own($new));
+		return array_key_first(array_diff_key($attributes, $new->getAttributes()) + $shadows + $properties);
+	}
+
+	/** The new model keeps a column that was not selected, because a controller may compute with it. */
+	private function hideLike(Model $old, Model $new): bool
+	{
+		$before = [$new->getHidden(), $new->getVisible()];
+		$relations = array_keys(array_diff_key($new->getRelations(), $this->relations[spl_object_id($old)] ?? []));
+		$columns = array_keys(array_diff_key($new->getAttributes(), $old->getAttributes()));
+		$accessors = array_diff($new->getAppends(), $old->getAppends());
+		$hidden = [...$old->getHidden(), ...$columns, ...$relations, ...$accessors];
+		foreach ($columns === [] ? [] : $new->getAppends() as $accessor) {
+			$partial = (clone $new)->setRawAttributes(Arr::except($new->getAttributes(), $columns));
+			$isAlike = static fn (): bool => json_encode($partial->$accessor) === json_encode((clone $new)->$accessor);
+			if (!rescue($isAlike, false, report: false)) {
+				$hidden[] = $accessor;
+			}
+		}
+		$new->makeHidden(array_values(array_diff($hidden, $new->getHidden())));
+		$new->setVisible($old->getVisible() ?: $new->getVisible());
+		return [$new->getHidden(), $new->getVisible()] !== $before;
+	}
+
+	private function refuse(string $name, string $what): never
+	{
+		$cause = new LogicException("The relation \"$name\" was loaded before the lock of $this->label, and would lose "
+			. "$what under the lock. Load and change it in middleware that runs after the bindings");
+		report($cause);
+		throw new ConflictHttpException('The resource has changed. Try again.', $cause);
+	}
+
+	/**
+	 * @param list<Model> $models
+	 * @return array<int, Model>
+	 */
+	private static function byId(array $models): array
+	{
+		return array_combine(array_map(spl_object_id(...), $models), $models);
+	}
+}
