@@ -52,7 +52,7 @@ final class FencedRouteInFpmTest extends DatabaseTestCase
 			Deposit::dispatchSync(Counter::find(1));
 			Deposit::dispatchSync(Counter::find(1));
 		};
-		$this->assertStringStartsWith('503 ', $web->whilePaused(['path' => '/locked/1', 'ttl' => 2], $twoJobs));
+		$this->assertStringStartsWith('500 ', $web->whilePaused(['path' => '/locked/1', 'ttl' => 2], $twoJobs));
 		$this->assertSame('200 3', $web->get(['path' => '/unlocked/1']));
 		$this->assertSame('200 4', $web->get(['path' => '/locked/1']));
 		$this->assertSame('200 5', $web->whilePaused(['path' => '/unlocked/1'], $twoJobs), 'the control loses both');

@@ -21,7 +21,7 @@ final class FencedRouteInOctaneTest extends RouteTestCase
 		$octane = new OctaneRequests($this->app);
 		$this->assertTrue($octane->send(static fn () => Cache::lock('counter:2', 60)->get()));
 		$paths = ['/1', '/switch/1', '/2', '/refused/1', '/1', '/switch/1', '/late/1'];
-		$this->assertSame([200, 500, 409, 403, 200, 500, 503], array_map($octane->post(...), $paths));
+		$this->assertSame([200, 500, 409, 403, 200, 500, 500], array_map($octane->post(...), $paths));
 		$this->assertSame(13, $octane->send(self::add(...)));
 		$this->assertSame(200, $octane->post('/1'));
 		$this->assertCounters(14, 0);

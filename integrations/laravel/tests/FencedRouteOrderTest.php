@@ -62,7 +62,7 @@ final class FencedRouteOrderTest extends RouteTestCase
 		$switch = self::hook(static fn ($request) => DB::setDefaultConnection($request->query('to')));
 		$this->prepare()->route(action: fn () => $this->addTooLate(), others: [$switch]);
 		config(['redislock.fence_connections' => ['main', 'second']]);
-		$this->postJson('/1?to=second')->assertServiceUnavailable();
+		$this->postJson('/1?to=second')->assertInternalServerError()->assertSee('its lock has failed');
 		$this->assertRefused('/1?to=unlisted', 'switched the default database connection');
 		$this->assertCounters(10, 0);
 	}

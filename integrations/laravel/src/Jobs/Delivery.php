@@ -12,6 +12,7 @@ use Illuminate\Support\Facades\Config;
 use Illuminate\Support\Facades\Log;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Checkpoint\WorkerProcess;
+use RedisLock\Laravel\Locking\Busy;
 use RedisLock\Laravel\Locking\LockedRun;
 use RedisLock\Laravel\Locking\Terms;
 use RedisLock\Laravel\Locking\TimeLimit;
@@ -22,7 +23,9 @@ use RedisLock\Laravel\Queue\JobLabel;
 use RedisLock\Laravel\Queue\JobRun;
 use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\Laravel\Queue\WorkerTimeout;
+use RedisLock\Laravel\Reload\CallersModels;
 use RedisLock\Laravel\Reload\MissingModel;
+use RedisLock\Laravel\Reload\OriginHistory;
 use RedisLock\Laravel\Reload\QueuedModels;
 use RedisLock\Laravel\Reload\UnreachableOrigin;
 use RedisLock\Laravel\Requeueing\Contention;
@@ -68,10 +71,13 @@ final class Delivery
 		$hold = 0.0;
 		try {
 			$admission = new Admission($this->job, $this->terms, $contention, $run->store, $this->caller);
-			if (!$this->acquire($run, $admission) || $admission->settleIfDone() !== null) {
+			if (!$this->acquire($run, $admission, $entry) || $admission->settleIfDone() !== null) {
 				return null;
 			}
-			$result = $run->fence(fn (): mixed => $this->prepareJob($run, $admission) ?? $next($this->job));
+			$models = $admission->hasWaited && $this->isFromCaller()
+				? new CallersModels($this->job, app(OriginHistory::class)->asOfNow())
+				: null;
+			$result = $run->fence(fn (): mixed => $this->prepareJob($run, $admission, $models) ?? $next($this->job));
 			if ($result instanceof MissingModel || $result instanceof UnreachableOrigin) {
 				$admission->settleWithoutReload($result);
 				return null;
@@ -87,9 +93,16 @@ final class Delivery
 	}
 
 	/** Returns null if the job can start. The reload comes first, because its claim proves that the table is there. */
-	private function prepareJob(LockedRun $run, Admission $admission): MissingModel|UnreachableOrigin|null
-	{
+	private function prepareJob(
+		LockedRun $run,
+		Admission $admission,
+		?CallersModels $models,
+	): MissingModel|UnreachableOrigin|null {
 		try {
+			$outdated = $models?->reload();
+			if ($outdated !== null) {
+				throw Busy::ofOutdatedModel($this->terms, $outdated);
+			}
 			$obstacle = QueuedModels::reload($this->job, $this->caller->job, $admission->hasWaited);
 		} catch (QueryException $problem) {
 			throw $problem->getPrevious() instanceof CannotFenceException ? $problem->getPrevious() : $problem;
@@ -130,16 +143,21 @@ final class Delivery
 	}
 
 	/** @return bool false if the job does not run now, in which case it has been settled */
-	private function acquire(LockedRun $run, Admission $admission): bool
+	private function acquire(LockedRun $run, Admission $admission, ?Job $entry): bool
 	{
 		$isSynchronous = $this->queued instanceof SyncJob;
-		$onReentry = $isSynchronous ? $run->onReentry() : null;
-		if ($admission->acquire($run->acquire(...), $onReentry === null ? $run->wait : 0.0)) {
+		$followUps = $entry instanceof SyncJob && $this->mayFollowCaller($run) ? $run->followUps : null;
+		$isBlocked = $followUps !== null || ($isSynchronous && $run->isHeldByRoute());
+		// Try even then, because the name may mean another lock in another store.
+		if ($admission->acquire($run->acquire(...), $isBlocked ? 0.0 : $run->wait)) {
 			return true;
 		}
-		if ($onReentry !== null) {
-			$onReentry($this->terms->name, $this->job);
+		if ($followUps !== null) {
+			$followUps->add($entry);
 			return false;
+		}
+		if ($isSynchronous) {
+			$run->refuseUnderRoute();
 		}
 		// Spare a queued job, because it returns to its queue, and runs once the lock is free.
 		if ($isSynchronous || $this->queued === null) {
@@ -147,6 +165,25 @@ final class Delivery
 		}
 		$admission->settleWithoutLock();
 		return false;
+	}
+
+	/** The caller of dispatchSync() may rely on the job's outcome, and dontRelease() may be meant to end a recursion. */
+	private function mayFollowCaller(LockedRun $run): bool
+	{
+		return $run->followUps?->callerHolds($this->terms)
+			&& ($this->job->connection ?? null) !== 'sync' && !SkippedMiddleware::isStandIn($this->queued)
+			&& (!$this->terms->dropsIfHeld || $run->isHeldByRoute());
+	}
+
+	/** Whether the job has its caller's own models, because no queue has restored it. */
+	private function isFromCaller(): bool
+	{
+		if ($this->queued !== null) {
+			return SkippedMiddleware::isStandIn($this->queued);
+		}
+		// A queue handler of the application's may not name its job.
+		$class = $this->caller->job?->payload()['data']['commandName'] ?? null;
+		return $this->caller->job === null || (is_string($class) && !$this->job instanceof $class);
 	}
 
 	private function hasGivenUp(): bool

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Jobs;
 
 use Illuminate\Queue\CallQueuedHandler;
+use Illuminate\Queue\Jobs\SyncJob;
 use Throwable;
 
 /**
@@ -38,6 +39,12 @@ final class SkippedMiddleware
 			}
 			return $listed;
 		}
+	}
+
+	/** Whether it is the empty entry that the bus gives to a job that has not come from a queue. */
+	public static function isStandIn(mixed $queued): bool
+	{
+		return $queued instanceof SyncJob && $queued->getRawBody() === '[]';
 	}
 
 	private static function isFromQueue(): bool

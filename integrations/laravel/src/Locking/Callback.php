@@ -32,11 +32,10 @@ final class Callback
 {
 	private readonly string $label;
 
-	/** @param (Closure(string, object|null): void)|null $onReentry as for Work::ofCallback() */
 	public function __construct(
 		private readonly Closure $callback,
 		?string $label = null,
-		private readonly ?Closure $onReentry = null,
+		private readonly bool $isRoute = false,
 	) {
 		$this->label = $label ?? Callbacks::label($callback);
 		LostWithoutExtension::provide();
@@ -47,7 +46,7 @@ final class Callback
 	{
 		self::refuseOpenTransaction($terms->fencedConnections());
 		JobRun::recordWorker(new Caller());
-		$work = Work::ofCallback($this->label, $this->onReentry);
+		$work = Work::ofCallback($this->label, $this->isRoute);
 		$limit = TimeLimit::ofCallback(app(WorkerTimeout::class));
 		$run = new LockedRun($work, $terms, $limit, JobLabel::ofCallback($this->label));
 		$hold = 0.0;
@@ -74,13 +73,10 @@ final class Callback
 
 	private static function acquire(LockedRun $run, Work $work, Terms $terms): void
 	{
-		$onReentry = $run->onReentry();
-		if ($run->acquire($onReentry === null ? $run->wait : 0.0) !== null) {
+		if ($run->acquire($run->isHeldByRoute() ? 0.0 : $run->wait) !== null) {
 			return;
 		}
-		if ($onReentry !== null) {
-			$onReentry($terms->name, null);
-		}
+		$run->refuseUnderRoute();
 		WorkReports::checkRefusal($work, $terms, $run->wait);
 		throw Busy::ofCallback($terms);
 	}

@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Locking;
 
 use Closure;
 use Illuminate\Support\Facades\Config;
+use LogicException;
 use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\Common\Support\Printable;
 use RedisLock\GuardedMutex;
@@ -43,6 +44,9 @@ final class LockedRun
 
 	/** How many seconds the terms or the settings allow for waiting. */
 	public readonly float $wait;
+
+	/** Null outside tests. */
+	public readonly ?FollowUps $followUps;
 
 	/** Null until the work has begun, and if it fences no connection. */
 	public ?Claim $claim = null;
@@ -84,6 +88,7 @@ final class LockedRun
 		$this->wait = $terms->wait ?? (float) Settings::seconds('fenced.wait', $settings);
 		$this->grace = $terms->grace ?? (float) Settings::seconds('fenced.grace', $settings);
 		$this->connections = $terms->fencedConnections();
+		$this->followUps = FollowUps::ofTest();
 		WorkReports::check($work, $terms, $settings);
 		// Work that has lost its lock must not wait for the lock of the work that it starts.
 		Checkpoints::reach();
@@ -93,16 +98,21 @@ final class LockedRun
 		Fences::add($work->holder(), $terms->name, $this->lock, $prefix);
 	}
 
-	/**
-	 * Asks whether a route of this process holds a lock of this name. The caller should then try without waiting,
-	 * because the name may mean another lock in another store.
-	 *
-	 * @return (Closure(string, object|null): void)|null how that route settles the work if the try fails
-	 */
-	public function onReentry(): ?Closure
+	/** If so, try without waiting, because the name may mean another lock in another store. */
+	public function isHeldByRoute(): bool
 	{
-		$holder = $this->terms->limit === null ? Fences::holder($this->terms->name) : null;
-		return $holder instanceof Work ? $holder->onReentry : null;
+		return $this->route() !== null;
+	}
+
+	/** This is no NotAcquiredException, which the application would answer with 409. */
+	public function refuseUnderRoute(): void
+	{
+		$route = $this->route();
+		if ($route !== null) {
+			$name = $this->terms->name;
+			throw new LogicException(Printable::text("The lock \"$name\" is already held by the route $route->label")
+				. '. Remove either FencedRoute or the inner lock, or put the inner work on a queue other than "sync"');
+		}
 	}
 
 	/** @return int|null the fencing token, or null if the lock is still held after the wait */
@@ -114,6 +124,7 @@ final class LockedRun
 			: $this->store->retry()->acquire(static fn (float $wait): ?int => $lock->acquire($wait), $wait);
 		if ($fence !== null) {
 			$this->acquiredAt = hrtime(true) / 1e9;
+			$this->followUps?->afterAcquire($this->terms);
 			$this->prepareForLoss();
 		}
 		return $fence;
@@ -177,7 +188,15 @@ final class LockedRun
 			}
 		} finally {
 			Fences::remove($this->work->holder(), $this->terms->name);
+			$this->followUps?->afterRelease($this->terms);
 		}
+	}
+
+	/** Returns the route of this process that holds a lock of this name. */
+	private function route(): ?Work
+	{
+		$holder = $this->terms->limit === null ? Fences::holder($this->terms->name) : null;
+		return $holder instanceof Work && $holder->isRoute ? $holder : null;
 	}
 
 	private function prepareForLoss(): void

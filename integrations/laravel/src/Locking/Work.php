@@ -4,7 +4,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Locking;
 
-use Closure;
 use Illuminate\Broadcasting\BroadcastEvent;
 use Illuminate\Events\CallQueuedListener;
 use Illuminate\Mail\SendQueuedMailable;
@@ -18,15 +17,12 @@ use RedisLock\Laravel\Queue\MockedJob;
  */
 final class Work
 {
-	/**
-	 * @param 'job'|'callback' $kind what a message calls it
-	 * @param (Closure(string, object|null): void)|null $onReentry as for ofCallback()
-	 */
+	/** @param 'job'|'callback' $kind what a message calls it */
 	private function __construct(
 		public readonly string $kind,
 		private readonly ?object $job,
-		private readonly string $label = '',
-		public readonly ?Closure $onReentry = null,
+		public readonly string $label = '',
+		public readonly bool $isRoute = false,
 	) {
 	}
 
@@ -35,13 +31,9 @@ final class Work
 		return new self('job', $job);
 	}
 
-	/**
-	 * @param (Closure(string, object|null): void)|null $onReentry settles inner work that needs the same lock. It gets
-	 *        the lock's name and the synchronous job, or null for another callback
-	 */
-	public static function ofCallback(string $label, ?Closure $onReentry): self
+	public static function ofCallback(string $label, bool $isRoute): self
 	{
-		return new self('callback', null, $label, $onReentry);
+		return new self('callback', null, $label, $isRoute);
 	}
 
 	/** The object for which Fences keeps the lock. */

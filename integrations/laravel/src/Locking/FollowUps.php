@@ -1,0 +1,74 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Locking;
+
+use Illuminate\Queue\Jobs\SyncJob;
+use Illuminate\Queue\WorkerOptions;
+use RedisLock\Laravel\Support\Environment;
+use Throwable;
+
+/**
+ * Lets a test's "sync" queue run a job after its caller has released their common lock, as a real queue would. If the
+ * job joined that lock, it would run in the middle of its caller's work, whose next save could then overwrite it.
+ *
+ * @internal
+ */
+final class FollowUps
+{
+	/** @var array<int, Terms> those of the held locks, by object ID */
+	private array $held = [];
+
+	/** @var list<SyncJob> */
+	private array $jobs = [];
+
+	private bool $isRunning = false;
+
+	/** Only in a test does "sync" stand in for a real queue. Elsewhere, the caller may rely on the job's outcome. */
+	public static function ofTest(): ?self
+	{
+		return Environment::isTest() ? app(self::class) : null;
+	}
+
+	public function afterAcquire(Terms $terms): void
+	{
+		$this->held[spl_object_id($terms)] = $terms;
+	}
+
+	public function callerHolds(Terms $terms): bool
+	{
+		$isSame = static fn (Terms $one): bool => $one->name === $terms->name && $one->limit === $terms->limit;
+		return array_filter($this->held, $isSame) !== [];
+	}
+
+	public function add(SyncJob $job): void
+	{
+		// Mark the job as released, so that Laravel does not go on with its chain or batch. Keep its payload, because
+		// that has the owner of a unique job's lock.
+		$job->release();
+		$this->jobs[] = new SyncJob(app(), $job->getRawBody(), $job->getConnectionName(), $job->getQueue());
+	}
+
+	/** Runs the jobs if this was the last lock, and then throws the first of their exceptions. */
+	public function afterRelease(Terms $terms): void
+	{
+		unset($this->held[spl_object_id($terms)]);
+		if ($this->held !== [] || $this->isRunning) {
+			return;
+		}
+		$this->isRunning = true;
+		$failure = null;
+		while (($job = array_shift($this->jobs)) !== null) {
+			try {
+				app('queue.worker')->process($job->getConnectionName(), $job, new WorkerOptions());
+			} catch (Throwable $problem) {
+				$failure ??= $problem;
+			}
+		}
+		$this->isRunning = false;
+		if ($failure !== null) {
+			throw $failure;
+		}
+	}
+}
