@@ -100,9 +100,10 @@ final class Database
 			}
 		}
 		$added = $scale - $this->scale;
+		$due = time() + 40_000;
 		$payload = json_encode(['data' => str_repeat('x', 700), 'redislock_parked' => md5('another lock') . ':1']);
-		$pdo->exec("INSERT INTO jobs (queue, payload, attempts, available_at, created_at) SELECT 'default', '$payload', 0, "
-			. (time() + 40_000) . ', 0 FROM ' . $this->numbers($added * self::PARKED_JOBS));
+		$pdo->exec('INSERT INTO jobs (queue, payload, attempts, available_at, created_at) '
+			. "SELECT 'default', '$payload', 0, $due, 0 FROM " . $this->numbers($added * self::PARKED_JOBS));
 		$name = "CONCAT('old:$scale:', seq)" . ($isMySql ? '' : '::bytea');
 		$pdo->exec("INSERT INTO redislock_fences SELECT $name, 1, 1 FROM " . $this->numbers($added * self::FENCE_ROWS));
 		$pdo->query($isMySql ? 'ANALYZE TABLE jobs, orders, items, redislock_fences' : 'ANALYZE');
@@ -136,7 +137,8 @@ final class Database
 		}
 		// The watcher's own reads are part of the global counters.
 		$sum = 'SELECT SUM(VARIABLE_VALUE) FROM information_schema.%s_STATUS '
-			. "WHERE VARIABLE_NAME LIKE 'HANDLER\\_READ%%' OR VARIABLE_NAME IN ('OPENED_TABLE_DEFINITIONS', 'OPENED_VIEWS')";
+			. "WHERE VARIABLE_NAME LIKE 'HANDLER\\_READ%%' "
+			. "OR VARIABLE_NAME IN ('OPENED_TABLE_DEFINITIONS', 'OPENED_VIEWS')";
 		return $this->number(sprintf("SELECT ($sum) - ($sum)", 'GLOBAL', 'SESSION'));
 	}
 

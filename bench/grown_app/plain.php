@@ -33,7 +33,9 @@ $call = static function () use ($meter): void {
 		$fenced->run('order:7', $work);
 	}
 };
-$exists = $meter->column === 'control' || class_exists(Fenced::class);
-echo json_encode(
-	$exists ? ['the plain call in a worker' => $meter->worker($call), 'the same in a request' => $meter->request($call)] : [],
-);
+$costs = [];
+if ($meter->column === 'control' || class_exists(Fenced::class)) {
+	$costs['the plain call in a worker'] = $meter->worker($call);
+	$costs['the plain call in a request'] = $meter->request($call);
+}
+echo json_encode($costs);

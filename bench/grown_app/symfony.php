@@ -6,18 +6,13 @@ declare(strict_types=1);
 
 namespace RedisLock\Bench\Grown;
 
-use RedisLock\Symfony\Bench\Count;
-use RedisLock\Symfony\Bench\Kernel;
-
 require getenv('BENCH_SYMFONY') . '/autoload.php';
 require __DIR__ . '/Database.php';
 require __DIR__ . '/Meter.php';
 
 $meter = new Meter();
 $meter->loadPackages();
-foreach (['Count', 'CountHandler', 'Kernel'] as $class) {
-	require dirname(__DIR__, 2) . "/integrations/symfony/bench/$class.php";
-}
+$boot = require dirname(__DIR__, 2) . '/integrations/symfony/bench/grown.php';
 $database = $meter->database;
 $place = $database->driver === 'pgsql'
 	? 'serverVersion=15&host=' . dirname($database->relaySocket)
@@ -26,8 +21,8 @@ mkdir($folder = getenv('BENCH_FOLDER') . '/' . getmypid());
 putenv("APP_FOLDER=$folder");
 putenv("DATABASE_URL=pdo-$database->driver://$database->user@localhost/" . Database::NAME . "?$place");
 putenv('REDISLOCK_DSN=redis://127.0.0.1:' . getenv('TEST_REDIS_PORT'));
-$kernel = new Kernel($meter->column === 'control' ? 'symfony' : 'redislock', false);
-$kernel->boot();
-$bus = $kernel->getContainer()->get('bus');
-$send = static fn (): mixed => $bus->dispatch(new Count(1, usesOrm: true));
-echo json_encode(['a message in a worker' => $meter->worker($send), 'a message in a request' => $meter->request($send)]);
+$send = $boot($meter->column === 'control' ? 'symfony' : 'redislock');
+echo json_encode([
+	'a message in a worker' => $meter->worker($send),
+	'a message in a request' => $meter->request($send),
+]);

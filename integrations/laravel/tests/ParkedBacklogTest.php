@@ -110,7 +110,7 @@ final class ParkedBacklogTest extends ContendedQueueTestCase
 
 	private function rowsPassedOver(array $query): int
 	{
-		$plan = implode(array_column(DB::select("EXPLAIN ANALYZE {$query['query']}", $query['bindings']), 'QUERY PLAN'));
+		$plan = json_encode(DB::select("EXPLAIN ANALYZE {$query['query']}", $query['bindings']));
 		preg_match_all('/Rows Removed by Filter: (\d+)/', $plan, $matches);
 		return array_sum($matches[1]);
 	}

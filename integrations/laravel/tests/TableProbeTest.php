@@ -66,7 +66,8 @@ final class TableProbeTest extends RunTestCase
 		$this->prepare('mysql');
 		DB::purge();
 		(new Fenced('a'))->run(static fn () => null);
-		$this->assertSame([1], $this->counted(static fn () => self::fenced(static fn () => self::add()), 'Connections'));
+		$later = static fn () => self::fenced(static fn () => self::add());
+		$this->assertSame([1], $this->counted($later, 'Connections'));
 	}
 
 	public function testTheClaimOfTheReloadReplacesTheProbe(): void

@@ -35,7 +35,8 @@ final class FunctionSearchTest extends StoryTestCase
 
 	private static function byName(): iterable
 	{
-		$many = implode(', ', array_map(static fn (int $n): string => "(SELECT (c$n) FROM (SELECT 1 AS c$n) a) t$n", range(1, 55)));
+		$table = static fn (int $n): string => "(SELECT (c$n) FROM (SELECT 1 AS c$n) a) t$n";
+		$many = implode(', ', array_map($table, range(1, 55)));
 		foreach (['pgsql' => '"', 'mysql' => '`'] as $driver => $quote) {
 			$body = $driver === 'pgsql'
 				? 'LANGUAGE plpgsql AS $$ BEGIN WRITE; RETURN 7; END $$'

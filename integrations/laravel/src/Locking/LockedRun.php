@@ -156,8 +156,9 @@ final class LockedRun
 	}
 
 	/**
-	 * Stops the work before its first step if the fence table is missing. Call it inside fence(), after the reload, whose
-	 * claim is proof enough. Only the default connection is checked, because the others may not lead to their tenant yet.
+	 * Stops the work before its first step if the fence table is missing. Call it inside fence(), after the reload,
+	 * whose claim is proof enough. Only the default connection is checked, because the others may not lead to their
+	 * tenant yet.
 	 */
 	public function requireTable(): void
 	{

@@ -39,8 +39,8 @@ final class ParkedCount
 	 * Counts the jobs of some lists. Each list's key is followed by that of its queue's delayed jobs. A job that has
 	 * returned by itself is still in its list, so the oldest 1,000 entries are checked.
 	 *
-	 * It stops after a few hundred small entries or fewer large ones, so that Redis is not blocked. It returns the entry
-	 * at which the last list has to be continued, or 0, and then what to add to the count of each list that it has seen.
+	 * It stops after a few hundred small entries or fewer large ones, so that Redis is not blocked. It returns the
+	 * entry at which the last list has to be continued, or 0, and then what to add to the count of each list.
 	 */
 	private const COUNT = <<<'LUA'
 		local answer, entry, budget = {0}, tonumber(ARGV[1]), 250000

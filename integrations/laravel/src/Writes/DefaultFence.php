@@ -50,7 +50,8 @@ final class DefaultFence
 	public function obstacle(): ?CannotFenceException
 	{
 		$db = $this->db->get();
-		$obstacle = $db === null || $this->session->hasClaimed() ? null : TableProbe::obstacle($db, $this->session->raw);
+		$session = $this->session;
+		$obstacle = $db === null || $session->hasClaimed() ? null : TableProbe::obstacle($db, $session->raw);
 		$this->canClaim = $obstacle === null;
 		return $obstacle;
 	}

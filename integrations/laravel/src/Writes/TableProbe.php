@@ -48,7 +48,8 @@ final class TableProbe
 
 	public static function isDenied(PDOException $problem, RawConnection $raw): bool
 	{
-		return in_array($problem->errorInfo[$raw->driver === 'pgsql' ? 0 : 1] ?? null, self::DENIED[$raw->driver], true);
+		$code = $problem->errorInfo[$raw->driver === 'pgsql' ? 0 : 1] ?? null;
+		return in_array($code, self::DENIED[$raw->driver], true);
 	}
 
 	private static function explain(PDOException $problem, RawConnection $raw, string $table): CannotFenceException

@@ -25,7 +25,8 @@ final class Catalogue
 	 */
 	private const VIEWS_OF_POSTGRESQL = <<<'SQL'
 		SELECT position FROM unnest(NAMES) WITH ORDINALITY asked (name, position) WHERE name = ANY (ARRAY(
-			SELECT relname FROM pg_catalog.pg_class WHERE relname = ANY (NAMES) AND relkind = 'v' AND oid::bigint >= 16384
+			SELECT relname FROM pg_catalog.pg_class
+			WHERE relname = ANY (NAMES) AND relkind = 'v' AND oid::bigint >= 16384
 			UNION SELECT proname FROM pg_catalog.pg_proc WHERE proname = ANY (NAMES) AND oid::bigint >= 16384 AND (
 				SELECT typtype = 'c' OR typname IN ('record', 'any', 'anyelement', 'anynonarray', 'anycompatible')
 				FROM pg_catalog.pg_type t WHERE t.oid = proargtypes[0])
@@ -55,8 +56,8 @@ final class Catalogue
 	 * A view or a function in standard SQL is stored as a tree, of which we list the names. pg_get_viewdef() and
 	 * pg_get_functiondef() would lock its tables, and so wait for the migration of any tenant with the same names.
 	 *
-	 * The arrays of OIDs hide from the planner how many schemas have a name. Its estimate for hundreds of them would make
-	 * the server compile the query each time.
+	 * The arrays of OIDs hide from the planner how many schemas have a name. Its estimate for hundreds of them would
+	 * make the server compile the query each time.
 	 */
 	private const CODE_OF_POSTGRESQL = <<<'SQL'
 		WITH functions AS (
@@ -71,7 +72,8 @@ final class Catalogue
 			SELECT concat(tree, proargdefaults), may_write, 0 FROM functions WHERE tree IS NOT NULL
 			UNION ALL SELECT ev_action::text, 0, 1
 			FROM pg_catalog.pg_rewrite WHERE ev_type = '1' AND ev_class = ANY (ARRAY(
-				SELECT oid FROM pg_catalog.pg_class WHERE relname = ANY (VIEWS) AND relkind = 'v' AND oid::bigint >= 16384
+				SELECT oid FROM pg_catalog.pg_class
+				WHERE relname = ANY (VIEWS) AND relkind = 'v' AND oid::bigint >= 16384
 			))
 		), used AS (
 			SELECT DISTINCT field, substring(left(rest, 10) FROM '^[0-9]+')::oid AS id, is_view
@@ -129,9 +131,10 @@ final class Catalogue
 		if (!self::isMySql($pdo)) {
 			$rows = self::rows($pdo, str_replace('NAMES', self::nameArray($pdo, $names), self::VIEWS_OF_POSTGRESQL));
 			$positions = array_map(intval(...), array_column($rows, 0));
+			$isFound = static fn (int $index): bool => in_array($index + 1, $positions, true);
 			return in_array(0, $positions, true)
 				? [[], true]
-				: [array_map(static fn (int $position): string => $names[$position - 1], $positions), false];
+				: [array_values(array_filter($names, $isFound, ARRAY_FILTER_USE_KEY)), false];
 		}
 		return self::canLookUp($names)
 			? [self::column($pdo, self::union(self::VIEWS_OF_MYSQL, self::viewLookups($names))), false]
@@ -159,9 +162,9 @@ final class Catalogue
 	 *
 	 * @param list<string> $functions as in QueryNames::$calls
 	 * @param list<string> $views results of views()
-	 * @return list<array{string, bool, bool, string|null}> the code, whether the server lets it write by itself, whether
-	 *        it is a view's, and the database of a function of MySQL. The code is empty if it is not SQL, or if this
-	 *        user may not see it
+	 * @return list<array{string, bool, bool, string|null}> the code, whether the server lets it write by itself,
+	 *        whether it is a view's, and the database of a function of MySQL. The code is empty if it is not SQL, or if
+	 *        this user may not see it
 	 */
 	public static function code(PDO $pdo, array $functions, array $views): array
 	{
@@ -200,7 +203,8 @@ final class Catalogue
 	}
 
 	/**
-	 * MariaDB only goes straight to an object if a condition has one database and one name. With IN or OR, it lists all.
+	 * MariaDB only goes straight to an object if a condition has one database and one name. With IN or OR, it lists
+	 * all of them.
 	 *
 	 * @param list<string> $conditions
 	 */

@@ -23,7 +23,7 @@ final class QueryNames
 	 *
 	 * @param array<string, true> $calls the names before a parenthesis. On MySQL, a qualified one is the name of its
 	 *        database, a zero byte and its own name
-	 * @param array<string, true> $sources the names that may be views, or on PostgreSQL functions that look like columns
+	 * @param array<string, true> $sources the names that may be views, or on PostgreSQL functions spelled as columns
 	 * @param bool $hasEscapedName PostgreSQL's U&"..." may spell any name
 	 */
 	private function __construct(

@@ -37,7 +37,8 @@ final class SqlText
 		REGEX;
 
 	/** What a query builder writes into the text, and so changes from one query to the next. */
-	private const LISTS = '(?<=[ ]) (?i: in [ ] \( \K [\d?] [\d?, ]*+ (?=\)) | (?:limit|offset) [ ] \K \d++ (?![^ )]) )';
+	private const LISTS = '(?<=[ ]) (?i: in [ ] \( \K [\d?] [\d?, ]*+ (?=\))'
+		. ' | (?:limit|offset) [ ] \K \d++ (?![^ )]) )';
 
 	/** A longer text is not worth a copy. */
 	private const BYTES_TO_SHORTEN = 1 << 20;
@@ -90,8 +91,8 @@ final class SqlText
 		if (strlen($sql) > self::BYTES_TO_SHORTEN || str_contains($sql, ';')) {
 			return $sql;
 		}
-		self::$lists[$driver] ??=
-			'~' . self::LISTS . '| (?:' . (new self('', $driver, hasEscapes: false))->notKeywords . ') (*SKIP)(*FAIL) ~xs';
+		self::$lists[$driver] ??= '~' . self::LISTS
+			. '| (?:' . (new self('', $driver, hasEscapes: false))->notKeywords . ') (*SKIP)(*FAIL) ~xs';
 		return preg_replace(self::$lists[$driver], '?', $sql) ?? $sql;
 	}
 
