@@ -56,7 +56,7 @@ final class QueryNames
 				$sources[$isMySql ? $name : $folded] = true;
 			}
 			// A byte above 127 may be white space.
-			$expectsTable = preg_match(self::BEFORE_TABLE, $word) === 1 || ($isSource && ord($word) > 127);
+			$expectsTable = preg_match(self::BEFORE_TABLE, $word) === 1 || ($isSource && $word >= "\x80");
 			$words[$word] = true;
 		}
 		$hasEscapedName = isset($words['u']) && $text->has('\b[uU]&"')
