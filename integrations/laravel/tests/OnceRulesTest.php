@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\PayingJob;
 use App\Jobs\ScriptedJob;
+use App\Models\Counter;
 use Closure;
 use Illuminate\Queue\WorkerOptions;
 use Illuminate\Support\Arr;
@@ -99,6 +100,12 @@ final class OnceRulesTest extends DatabaseTestCase
 		yield 'a generator function' => [$once(fn () => yield self::write('order')), 'LogicException:'];
 		yield 'a callback that returns a cursor' =>
 			[$once(fn () => [self::write('order'), DB::cursor('SELECT * FROM notes')][1]), 'ok: order'];
+		$returning = static fn (Closure $rows) => $once(fn () => [self::write('order'), $rows()->getIterator()][1]);
+		yield "a query's cursor" => [$returning(fn () => DB::table('notes')->cursor()), 'ok: order'];
+		yield "a relation's cursor" => [$returning(fn () => Counter::find(1)->notes()->cursor()->take(2)), 'ok: order'];
+		yield 'lazy rows' => [$returning(fn () => Counter::lazyById()), 'ok: order'];
+		yield 'a cursor with work of its own' =>
+			[$returning(fn () => Counter::cursor()->map(fn () => self::write('late'))->take(2)), 'LogicException:'];
 	}
 
 	#[TestWith(['pgsql', 'redis'])]

@@ -16,14 +16,6 @@ use ReflectionGenerator;
  */
 final class OnceCallback
 {
-	/** The generators of these classes only fetch rows, so a callback that returns one has left no work undone. */
-	private const CURSORS = [
-		'Illuminate\Database\ConnectionInterface',
-		'Doctrine\DBAL\Connection',
-		'Doctrine\DBAL\Result',
-		'Doctrine\ORM\Internal\Hydration\AbstractHydrator',
-	];
-
 	/**
 	 * Call this inside the transaction, with what the callback has returned.
 	 *
@@ -50,10 +42,9 @@ final class OnceCallback
 		}
 		try {
 			// Generator::valid() would start the generator. Reflection throws if it has finished.
-			$owner = (new ReflectionGenerator($result))->getThis();
+			return !Cursors::includes(new ReflectionGenerator($result));
 		} catch (ReflectionException) {
 			return false;
 		}
-		return array_filter(self::CURSORS, static fn (string $class): bool => $owner instanceof $class) === [];
 	}
 }
