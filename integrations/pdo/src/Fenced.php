@@ -71,7 +71,7 @@ final class Fenced
 
 	/**
 	 * Works like run(), but commits a transaction for each item, and keeps the locks in between. After an exception,
-	 * the earlier items stay committed.
+	 * the earlier transactions stay committed.
 	 *
 	 * @template TKey
 	 * @template TItem

@@ -185,7 +185,7 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 			$unread = $this->pdo->query('SELECT * FROM writes');
 			throw new DomainException();
 		};
-		$this->assertThrows(DomainException::class, '', fn () => $this->fenced->run('a', $work));
+		$this->assertThrows(CannotFenceException::class, 'connect again', fn () => $this->fenced->run('a', $work));
 		$unread->closeCursor();
 		$next = fn () => $this->fenced->run('a', $this->add(...));
 		$this->assertThrows(CannotFenceException::class, 'closeCursor()', $next);

@@ -127,6 +127,17 @@ final class Atomic
 		}
 	}
 
+	/** Whether MySQL still takes no statement after a rollback that has failed. */
+	public static function isLeftOpen(RawConnection $raw): bool
+	{
+		try {
+			$raw->send(isset(self::$leftOpen[$raw->pdo()]) ? ['DO 0'] : []);
+			return false;
+		} catch (PDOException) {
+			return true;
+		}
+	}
+
 	/**
 	 * Rolls back and throws if an earlier transaction of ours is still open. It would otherwise pass for the caller's,
 	 * and nobody would ever commit the work.

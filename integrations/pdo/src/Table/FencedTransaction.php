@@ -30,6 +30,10 @@ final class FencedTransaction
 		. 'its commit() or rollBack(): it commits by returning, and rolls back by throwing. On MySQL and MariaDB, '
 		. 'run a schema change, TRUNCATE or LOCK TABLES outside the callback, because those commit too';
 
+	private const UNREAD = 'The transaction could not be ended, because a result is still unread. Nothing more that '
+		. 'this connection writes would be stored, so connect again. To prevent this, call closeCursor() in a finally '
+		. 'block of the callback, and let a generator for each() stream its rows from a second connection';
+
 	private const LOST = 'The database connection is lost. Connect again, and create a new Fenced with the new PDO '
 		. 'object. If it was lost during a commit, that work may be stored, so only repeat work that uses once()';
 
@@ -72,7 +76,7 @@ final class FencedTransaction
 			$this->raw->route();
 			try {
 				Atomic::runInOwn($this->raw, $this->boundaries($claims), $begin, $work);
-			} catch (PDOException $problem) {
+			} catch (Throwable $problem) {
 				throw $this->explained($problem, $claims);
 			} finally {
 				$this->endImplicit();
@@ -90,9 +94,13 @@ final class FencedTransaction
 	}
 
 	/** @param list<Claim> $claims */
-	private function explained(PDOException $problem, array $claims): Throwable
+	private function explained(Throwable $problem, array $claims): Throwable
 	{
-		return $this->raw->dialect->isRefusedCommit($problem)
+		// A caller that catches the work's own exception would go on to write in a transaction that never commits.
+		if (Atomic::isLeftOpen($this->raw) && !$this->isLost()) {
+			return new CannotFenceException(self::UNREAD, 0, $problem);
+		}
+		return $problem instanceof PDOException && $this->raw->dialect->isRefusedCommit($problem)
 			? new NotInTransactionException(self::REFUSED, 0, $problem)
 			: $this->table->refusalOr($problem, $claims, stored: $claims);
 	}
