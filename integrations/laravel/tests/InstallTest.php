@@ -45,6 +45,10 @@ final class InstallTest extends TestCase
 			'routes/console.php' => '<?php',
 			'storage/framework/views/.keep' => '',
 		]);
+		// Laravel does not discover the provider of Composer's root package.
+		if (is_file($providers = "{$_SERVER['TEST_APPLICATION']}/bootstrap/providers.php")) {
+			copy($providers, "$this->folder/bootstrap/providers.php");
+		}
 		symlink("{$_SERVER['TEST_APPLICATION']}/vendor", "$this->folder/vendor");
 	}
 
@@ -124,8 +128,8 @@ final class InstallTest extends TestCase
 	{
 		$this->artisan(0, 'config:cache');
 		$cached = $this->read('bootstrap/cache/config.php');
-		$this->assertStringContainsString('config:cache', $this->install());
-		$this->assertStringContainsString('config:cache', $this->install(1));
+		$this->assertStringContainsString('The configuration is cached', $this->install(1));
+		$this->assertStringContainsString('already names one', $this->install(1));
 		$this->assertSame(self::ENV . self::LINE, $this->read('.env'));
 		$this->assertSame($cached, $this->read('bootstrap/cache/config.php'));
 		$this->artisan(0, 'config:cache');
@@ -174,8 +178,40 @@ final class InstallTest extends TestCase
 	public function testASchemaDumpNeedsNoMigration(): void
 	{
 		$this->write(['database/schema/sqlite-schema.sql' => 'CREATE TABLE "redislock_fences" (resource BLOB);']);
-		$this->assertStringContainsString('Run "php artisan migrate"', $this->install());
+		$this->assertStringContainsString('is empty, run: php artisan migrate', $this->install());
 		$this->assertSame([], $this->migrations());
+	}
+
+	#[TestWith([''])]
+	#[TestWith(['CREATE TABLE "redislock_fences" (resource BLOB);'])]
+	public function testASchemaDumpEmptiesNoTableAndNeitherDoesTheAdvice(string $more): void
+	{
+		$table = 'DROP TABLE IF EXISTS orders; CREATE TABLE orders (id INT);';
+		$migrations = 'CREATE TABLE migrations (id INTEGER PRIMARY KEY, migration TEXT, batch INT);';
+		$this->write(['database/schema/sqlite-schema.sql' => $table . $migrations . $more]);
+		$pdo = new PDO("sqlite:$this->folder/database/database.sqlite");
+		$pdo->exec("$table INSERT INTO orders VALUES (1)");
+		$this->assertSame(1, preg_match('/To keep its tables, run: php artisan (.+)/', $this->install(), $advice));
+		$this->assertFalse($this->hasTable());
+		$this->artisan(0, ...explode(' ', str_replace("'", '', $advice[1])));
+		$this->artisan(0, 'migrate');
+		$this->assertSame([true, 1], [$this->hasTable(), $pdo->query('SELECT count(*) FROM orders')->fetchColumn()]);
+	}
+
+	public function testTheFilesOfANewCloneGetTheVariableToo(): void
+	{
+		$this->write(['.env.example' => self::ENV, 'phpunit.dist.xml' => self::PHPUNIT]);
+		$this->install();
+		$this->assertSame(self::ENV . self::LINE, $this->read('.env.example'));
+		$this->assertStringContainsString('<env name="REDISLOCK_STORE" value=""/>', $this->read('phpunit.dist.xml'));
+	}
+
+	public function testAnEmptyVariableThatOverridesTheStoreIsAProblem(): void
+	{
+		$command = ['env', 'REDISLOCK_STORE=', ...Php::command(), 'artisan', 'redislock:install', '--no-interaction'];
+		$process = new Process($command, $this->folder, $this->environment());
+		$this->assertSame(1, $process->wait());
+		$this->assertStringContainsString('overrides that line', $process->output());
 	}
 
 	public function testAFailedMigrationFailsTheCommandButNotItsOtherSteps(): void

@@ -8,7 +8,9 @@ use Exception;
 use Illuminate\Console\Command;
 use Illuminate\Console\ConfirmableTrait;
 use Illuminate\Console\Scheduling\Schedule;
+use Illuminate\Support\Arr;
 use Illuminate\Support\Facades\Schema;
+use Illuminate\Support\Str;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Pdo\FenceGuard;
@@ -52,6 +54,10 @@ final class InstallCommand extends Command
 		}
 		$file = $this->findDefinition();
 		$isMigration = $file !== null && str_ends_with($file, '.php');
+		if ($this->wouldLoadDump()) {
+			$this->explainDump($isMigration ? $file : dirname(__DIR__, 2) . '/database/migrations');
+			return true;
+		}
 		if (!$isMigration || !$this->confirm('Run the migration that creates the fence table?', true)) {
 			$this->components->warn('Run "php artisan migrate" to create the fence table.');
 			return true;
@@ -77,13 +83,34 @@ final class InstallCommand extends Command
 				return $file;
 			}
 		}
-		foreach (['sql', 'dump'] as $extension) {
-			$file = database_path('schema/' . config('database.default') . "-schema.$extension");
-			if (is_file($file) && str_contains((string) file_get_contents($file), FenceGuard::DEFAULT_TABLE)) {
-				return $file;
-			}
-		}
-		return null;
+		$dump = self::findDump();
+		$sql = $dump === null ? '' : (string) file_get_contents($dump);
+		return str_contains($sql, FenceGuard::DEFAULT_TABLE) ? $dump : null;
+	}
+
+	/** @return string|null the one that migrate would choose for the default connection */
+	private static function findDump(): ?string
+	{
+		$path = database_path('schema/' . Str::before(config('database.default'), '::') . '-schema');
+		return Arr::first(["$path.dump", "$path.sql"], static fn (string $file): bool => is_file($file));
+	}
+
+	/** If no migration has run yet, migrate first loads the schema dump, which drops the tables that it names. */
+	private function wouldLoadDump(): bool
+	{
+		$hasRunAny = fn (): bool => $this->laravel->make('migrator')->hasRunAnyMigrations();
+		return self::findDump() !== null && !rescue($hasRunAny, false, report: false);
+	}
+
+	/** An empty database needs its dump, and one with tables must never get it. */
+	private function explainDump(string $migration): void
+	{
+		$this->components->warn('The fence table was not created. No migration has run on this database, so Laravel '
+			. 'would first load your schema dump, which can empty the existing tables.');
+		$this->line('  If the database is empty, run: php artisan migrate');
+		$path = escapeshellarg(Str::after($migration, base_path() . DIRECTORY_SEPARATOR));
+		$this->line("  To keep its tables, run: php artisan migrate --schema-path=none --realpath --path=$path");
+		$this->newLine();
 	}
 
 	private function showSchedule(): void

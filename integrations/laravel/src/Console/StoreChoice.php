@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Console;
 
 use Illuminate\Console\View\Components\Factory;
+use Illuminate\Support\Env;
 use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Config\Settings;
@@ -45,14 +46,39 @@ final class StoreChoice
 		if ($this->env->add(self::VARIABLE, (string) $name)) {
 			$this->output->info(self::VARIABLE . "=$name was added to " . app()->environmentFile() . '. Set it on your '
 				. "servers too, unless their default store is on Redis. Laravel's own locks stay in \"$current\".");
-			array_map($this->keepStoreOfTests(...), ['phpunit.xml', 'phpunit.xml.dist']);
-			config(['redislock.store' => $name]);
-			if (app()->configurationIsCached()) {
-				$this->output->warn('The configuration is cached, so run "php artisan config:cache" again.');
-			}
+			$this->addToExample((string) $name);
+			array_map($this->keepStoreOfTests(...), ['phpunit.xml', 'phpunit.dist.xml', 'phpunit.xml.dist']);
+			$this->useIfEffective((string) $name);
 		} else {
 			$this->output->warn(app()->environmentFile() . ' is missing or cannot be changed, so set the environment '
 				. 'variable ' . self::VARIABLE . "=$name yourself.");
+		}
+	}
+
+	/** Lets doctor see the store only if the next process will. */
+	private function useIfEffective(string $name): void
+	{
+		if (app()->configurationIsCached()) {
+			$this->output->warn('The configuration is cached, so run "php artisan config:cache" again.');
+		} elseif (Env::getRepository()->set(self::VARIABLE, $name)) {
+			config(['redislock.store' => $name]);
+		} else {
+			// The repository refuses to replace a variable that it has not read from a file.
+			$this->output->warn('The environment variable ' . self::VARIABLE . ' overrides that line, so unset it.');
+		}
+	}
+
+	/** A new clone gets its .env from this file. */
+	private function addToExample(string $name): void
+	{
+		$example = new EnvFile($path = base_path('.env.example'));
+		if (!is_file($path) || $example->get(self::VARIABLE) !== null) {
+			return;
+		}
+		if ($example->add(self::VARIABLE, $name)) {
+			$this->output->info('The same line was added to .env.example.');
+		} else {
+			$this->output->warn('Add the same line to .env.example.');
 		}
 	}
 
