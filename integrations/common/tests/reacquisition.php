@@ -44,7 +44,8 @@ final class Work
 		$this->lock = $this->newLock($ttl, $renews ? $renewFor : 0.0);
 		$this->fence = acquire_briefly($this->lock);
 		$report = fn () => $this->reports++;
-		$this->reacquisition = new Reacquisition($this->lock, $client, $this->name, $renewFor, $report, $limit !== null);
+		$isSemaphore = $limit !== null;
+		$this->reacquisition = new Reacquisition($this->lock, $client, $this->name, $renewFor, $report, $isSemaphore);
 		Schema::create($this->table = $table = new PDO('sqlite::memory:'));
 		if ($isFenced && $limit === null) {
 			$connect = static fn (): array => [$table, FenceGuard::DEFAULT_TABLE];
@@ -87,7 +88,8 @@ function check_losses(string $on, Client $client, Closure $masters, bool $hasPer
 	$send = static fn (Work $work, string ...$command) =>
 		array_map(static fn (RespConnection $redis) => $redis->must(...$command), $masters($work));
 	// A flush would put the nodes of a quorum into quarantine.
-	$forget = static fn (Work $work) => $hasPermits ? $send($work, 'FLUSHALL') : $send($work, 'DEL', "test:$work->name");
+	$forget = static fn (Work $work) =>
+		$hasPermits ? $send($work, 'FLUSHALL') : $send($work, 'DEL', "test:$work->name");
 	foreach ($hasPermits ? [null, 1] : [null] as $limit) {
 		$what = "$on, " . ($limit === null ? 'a lock' : 'a semaphore');
 		$work = new Work($client, $limit, isFenced: false);
@@ -108,7 +110,8 @@ function check_losses(string $on, Client $client, Closure $masters, bool $hasPer
 
 		$breaks = [
 			'forceRelease()' => static fn (Work $work) => $client->forceRelease($work->name),
-			"a framework's forced release" => static fn (Work $work) => (new Retry(static fn () => 0.0))->forceRelease($client, $work->name),
+			"a framework's forced release" => static fn (Work $work) =>
+				(new Retry(static fn () => 0.0))->forceRelease($client, $work->name),
 		];
 		foreach ($breaks as $how => $break) {
 			$break($work = new Work($client, $limit));
@@ -147,7 +150,9 @@ function check_losses(string $on, Client $client, Closure $masters, bool $hasPer
 	$dumps = array_map(static fn (string $key) => $send($work, 'DUMP', $key)[0], $keys);
 	$forget($work);
 	$work->checkpoint();
-	array_map(static fn (string $key, string $dump) => $send($work, 'RESTORE', $key, '60000', $dump, 'REPLACE'), $keys, $dumps);
+	foreach (array_combine($keys, $dumps) as $key => $dump) {
+		$send($work, 'RESTORE', $key, '60000', $dump, 'REPLACE');
+	}
 	same(['holds its lock', 2], [$work->checkpoint(), $work->reports], "$on: an older lock has come back");
 }
 
@@ -208,7 +213,8 @@ function check_one_server(): void
 	// Each acquire that no replica confirms uses up a fencing token, which is not that of a rival.
 	$replica = RedisServer::start(['replicaof' => ['127.0.0.1', (string) $server->port]], tcp: true);
 	$server->connect()->must('CONFIG', 'SET', 'repl-diskless-sync-delay', '0');
-	$hasReplica = static fn () => wait_until(static fn () => $server->connect()->must('WAIT', 1, 100) === 1, 'a replica');
+	$hasReplica = static fn () =>
+		wait_until(static fn () => $server->connect()->must('WAIT', 1, 100) === 1, 'a replica');
 	$hasReplica();
 	$client = client_of($server->dsn(query: 'replicas=1'));
 	$overtaken = new Work($client, ttl: 1.0);

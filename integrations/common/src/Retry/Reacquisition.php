@@ -190,7 +190,8 @@ final class Reacquisition
 
 	private function acquire(): bool
 	{
-		// Work that hangs must not keep its lock for longer than without the loss. The polyfill has no renewal.
+		// Work that hangs must not keep its lock for longer than without the loss.
+		// @phpstan-ignore function.alreadyNarrowedType (the polyfill, which renews nothing, lacks the method)
 		if (method_exists(Internal::class, 'limitRenewal')) {
 			Internal::limitRenewal($this->lock, $this->firstAcquiredAt + $this->renewFor - self::now());
 		}
