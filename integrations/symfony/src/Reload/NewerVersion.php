@@ -42,25 +42,32 @@ final class NewerVersion
 		$this->version = $class->getFieldValue($entity, (string) $class->versionField);
 	}
 
+	/**
+	 * Whether any assignment of these values would be noticed after the reload has set them.
+	 *
+	 * @param array<string, mixed> $values
+	 */
+	public function canTrace(array $values): bool
+	{
+		return count(array_filter($values, $this->leavesTrace(...), ARRAY_FILTER_USE_BOTH)) === count($values);
+	}
+
 	/** @param mixed $value as Doctrine has it in the original data */
 	public function noteReloaded(string $field, mixed $value): void
 	{
 		unset($this->strings[$field]);
 		$current = $this->class->getFieldValue($this->entity, $field);
-		// Doctrine reads an enum case as its string, which is the same one after an assignment.
-		$isEnum = isset(((array) ($this->class->fieldMappings[$field] ?? []))['enumType']);
-		if (is_string($value) && !$isEnum && $current === $value && self::referencesTo($current) !== null) {
-			$this->strings[$field] = $current;
-		} elseif (!is_object($value) || $value instanceof UnitEnum || $this->class->hasAssociation($field)) {
-			// Doctrine itself takes any other new object for a change, such as an equal date.
+		if (!$this->leavesTrace($value, $field) || (is_string($value) && $current !== $value)) {
 			$this->hasUntracedValue = true;
+		} elseif (is_string($value)) {
+			$this->strings[$field] = $current;
 		}
 	}
 
 	public function noteWork(EntityManagerInterface $manager, Subject $subject): void
 	{
 		$this->users = array_filter($this->users, static fn (Closure $claim): bool => $claim() !== null);
-		if ($this->hasUntracedValue && $subject->names($this->entity, $this->keys($manager))) {
+		if ($this->hasUntracedValue && $subject->concerns($manager, $this->entity)) {
 			$this->users[] = $subject->watchClaim();
 		}
 	}
@@ -75,8 +82,11 @@ final class NewerVersion
 		return $this->class->getFieldValue($this->entity, (string) $this->class->versionField) !== $this->version;
 	}
 
-	/** @param array<int, true>|null $linked the entities to which the flush adds a reference. null: it writes nothing */
-	public function mayHideConflict(?array $linked, bool $isInTransaction): bool
+	/**
+	 * @param array<int, true>|null $linked the entities to which the flush adds a reference. null: it writes nothing
+	 * @param bool $isOwnFlush the work itself flushes, perhaps to claim the entity before it pays
+	 */
+	public function mayHideConflict(?array $linked, bool $isInTransaction, bool $isOwnFlush): bool
 	{
 		foreach ($this->strings as $field => $string) {
 			if (!$this->stillHolds($field, $string)) {
@@ -87,7 +97,7 @@ final class NewerVersion
 			$claim = $user();
 			// A refusal also rolls back what the work has written with SQL in the open transaction.
 			$hasSql = $isInTransaction && (OnceCall::haveCallbacksWritten() ?? $claim?->hasWritten);
-			if ($claim !== null && ($linked !== null || $hasSql)) {
+			if ($claim !== null && ($linked !== null || $hasSql || $isOwnFlush)) {
 				return true;
 			}
 		}
@@ -95,22 +105,19 @@ final class NewerVersion
 			|| ($this->hasUntracedValue && isset($linked[spl_object_id($this->entity)]));
 	}
 
-	/** @return list<array<mixed>> the entity's ID, and each unique value by which the work could also find it */
-	private function keys(EntityManagerInterface $manager): array
+	private function leavesTrace(mixed $value, string $field): bool
 	{
-		$keys = [$manager->getUnitOfWork()->getEntityIdentifier($this->entity)];
-		$constraints = $this->class->table['uniqueConstraints'] ?? [];
-		foreach ($this->class->fieldMappings as $field => $mapping) {
-			$mapping = (array) $mapping;
-			$isUnique = !empty($mapping['unique'])
-				|| in_array([$field], array_column($constraints, 'fields'), true)
-				|| in_array([$mapping['columnName']], array_column($constraints, 'columns'), true);
-			$value = $isUnique ? $this->class->getFieldValue($this->entity, $field) : null;
-			if ($value !== null && $value !== '') {
-				$keys[] = [$value];
-			}
+		// Doctrine reads an enum case as its string, which is the same one after an assignment.
+		if ($this->class->hasAssociation($field) || isset(((array) $this->class->fieldMappings[$field])['enumType'])) {
+			return false;
 		}
-		return $keys;
+		if (!is_string($value)) {
+			// Doctrine itself takes any other new object for a change, such as an equal date.
+			return is_object($value) && !$value instanceof UnitEnum;
+		}
+		// A typed property may convert a decimal to a number.
+		return self::referencesTo($value) !== null
+			&& (!is_numeric($value) || is_string($this->class->getFieldValue($this->entity, $field)));
 	}
 
 	/** PHP has no operator for the identity of strings. But if it is the same string, reading it adds a reference. */

@@ -11,6 +11,7 @@ use Doctrine\ORM\Event\PreRemoveEventArgs;
 use Doctrine\ORM\Events;
 use Doctrine\ORM\OptimisticLockException;
 use Doctrine\ORM\UnitOfWork;
+use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use WeakMap;
 use WeakReference;
 
@@ -196,14 +197,29 @@ final class OutdatedEntities
 	private function findNewerVersion(): ?array
 	{
 		$linked = $this->versions === [] ? null : $this->linkedEntities();
+		$isOwnFlush = $this->versions !== [] && self::isOwnFlush();
 		foreach ($this->versions as $version) {
-			if ($version->mayHideConflict($linked, $this->manager->getConnection()->isTransactionActive())) {
+			$isInTransaction = $this->manager->getConnection()->isTransactionActive();
+			if ($version->mayHideConflict($linked, $isInTransaction, $isOwnFlush)) {
 				return [$version->entity, 'got a newer version before the lock. Call refresh() on the entity at the '
 					. 'start of the callback or the handler, and repeat your checks.'];
 			}
 			$version->awaitsFlush = false;
 		}
 		return null;
+	}
+
+	/** run(), once() and a bus's middleware also flush after work that has only checked its entity. */
+	private static function isOwnFlush(): bool
+	{
+		$frames = debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS);
+		$index = (int) array_search('flush', array_column($frames, 'function'), true);
+		// Skip the manager's decorators.
+		while (($frames[$index + 1]['function'] ?? null) === 'flush') {
+			$index++;
+		}
+		return !str_starts_with($frames[$index]['file'] ?? '', dirname(__DIR__) . DIRECTORY_SEPARATOR)
+			&& !is_a($frames[$index + 1]['class'] ?? '', MiddlewareInterface::class, true);
 	}
 
 	/** @return array{object, string}|null */

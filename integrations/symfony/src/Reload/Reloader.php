@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Reload;
 
+use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\OptimisticLockException;
 use RedisLock\Symfony\Support\Connections;
@@ -35,9 +36,10 @@ final class Reloader
 		$subject = new Subject($this->databases->names[0], $message);
 		$conflicts = [];
 		$conflicting = [];
+		$maps = [];
 		try {
 			foreach ($managers as $manager) {
-				$found = (new IdentityMap($manager))->reload();
+				$found = ($maps[] = new IdentityMap($manager, $subject))->reload();
 				OutdatedEntities::noteWork($manager, $subject);
 				if ($found !== []) {
 					$conflicts = [...$conflicts, ...$found];
@@ -47,7 +49,9 @@ final class Reloader
 		} finally {
 			try {
 				// The reload may have changed the user before it failed.
-				$checkUser?->__invoke();
+				if ($checkUser !== null) {
+					self::withNewerUsers($maps, $checkUser);
+				}
 			} finally {
 				array_map($this->close(...), $conflicting);
 			}
@@ -65,6 +69,17 @@ final class Reloader
 			if (Unflushed::in([$manager]) !== []) {
 				$this->close($manager);
 			}
+		}
+	}
+
+	/** @param list<IdentityMap> $maps */
+	private static function withNewerUsers(array $maps, Closure $check): void
+	{
+		$restorers = array_merge(...array_map(static fn (IdentityMap $map): array => $map->showNewerUsers(), $maps));
+		try {
+			$check();
+		} finally {
+			array_map(static fn (Closure $restore) => $restore(), $restorers);
 		}
 	}
 

@@ -5,10 +5,12 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Reload;
 
 use Closure;
+use Doctrine\ORM\EntityManagerInterface;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
 use ReflectionFunction;
 use Stringable;
+use WeakMap;
 
 /**
  * What the work under a lock is about: the lock's name, and the values in its message or in its callback's closure.
@@ -25,22 +27,22 @@ final class Subject
 
 	private readonly ?Claim $claim;
 
+	/** @var WeakMap<object, true> an answer outlives the reload, which may replace the value that it rests on */
+	private WeakMap $concerned;
+
 	public function __construct(private readonly string $connection, private readonly object $message)
 	{
 		$this->claim = array_reverse(Scope::claimsOn($connection))[0] ?? null;
+		$this->concerned = new WeakMap();
 	}
 
-	/** @param list<array<mixed>> $keys the parts of each key that identifies the entity */
-	public function names(object $entity, array $keys): bool
+	/** Whether the work names this entity, or its lock names one that this entity refers to. */
+	public function concerns(EntityManagerInterface $manager, object $entity): bool
 	{
-		$this->values ??= self::valuesIn(get_mangled_object_vars($this->message), self::DEPTH);
-		$isNamed = fn (mixed $part): bool => $this->hasValue($part) || $this->hasWord($part);
-		foreach ($keys as $key) {
-			if (array_filter($key, $isNamed) === $key) {
-				return true;
-			}
+		if (isset($this->concerned[$entity]) || $this->names($manager, $entity) || $this->owns($manager, $entity)) {
+			return $this->concerned[$entity] = true;
 		}
-		return in_array($entity, $this->values, true);
+		return false;
 	}
 
 	/** @return Closure(): ?Claim the work's claim, until that work has ended. It does not keep the message alive */
@@ -49,6 +51,92 @@ final class Subject
 		$connection = $this->connection;
 		$claim = $this->claim;
 		return static fn (): ?Claim => in_array($claim, Scope::claimsOn($connection), true) ? $claim : null;
+	}
+
+	private function names(EntityManagerInterface $manager, object $entity): bool
+	{
+		$this->values ??= self::valuesIn(get_mangled_object_vars($this->message), self::DEPTH);
+		$isNamed = fn (mixed $part): bool => $this->hasValue($part) || $this->wordsBefore($part) !== [];
+		foreach (self::keys($manager, $entity) as $key) {
+			if (array_filter($key, $isNamed) === $key) {
+				return true;
+			}
+		}
+		return in_array($entity, $this->values, true);
+	}
+
+	/** Only the lock's name counts here, because any number in a message may equal the ID of some customer. */
+	private function owns(EntityManagerInterface $manager, object $entity): bool
+	{
+		$class = $manager->getClassMetadata($entity::class);
+		foreach (array_filter($class->getAssociationNames(), $class->isSingleValuedAssociation(...)) as $field) {
+			$target = $class->getFieldValue($entity, $field);
+			$isNamed = fn (mixed $part): bool => $this->meansTarget($manager, $part, $field, $target);
+			foreach (is_object($target) && $manager->contains($target) ? self::keys($manager, $target) : [] as $key) {
+				if (array_filter($key, $isNamed) === $key) {
+					return true;
+				}
+			}
+		}
+		// A plain property such as $customerId refers to what "customer:7" names.
+		foreach ($class->getFieldNames() as $field) {
+			$value = $class->getFieldValue($entity, $field);
+			$isId = is_int($value) || (is_string($value) && $value !== '') || $value instanceof Stringable;
+			foreach ($isId ? $this->wordsBefore($value) : [] as $words) {
+				if (self::endsWithAny($words, [(string) preg_replace('/(?<=.)(Id|ID|_id)$/D', '', $field)])) {
+					return true;
+				}
+			}
+		}
+		return false;
+	}
+
+	/** The ID in "invoice:7" is not that of customer 7, but the one in "billing:7" may be. */
+	private function meansTarget(EntityManagerInterface $manager, mixed $id, string $field, object $target): bool
+	{
+		$classes = array_column($manager->getMetadataFactory()->getLoadedMetadata(), 'name');
+		$own = array_filter($classes, static fn (string $class): bool => $target instanceof $class);
+		foreach ($this->wordsBefore($id) as $words) {
+			if (self::endsWithAny($words, [$field, ...$own]) || !self::endsWithAny($words, $classes)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/** @param array<string> $names of classes or properties */
+	private static function endsWithAny(string $words, array $names): bool
+	{
+		$plain = static fn (string $text): string => rtrim(strtolower((string) preg_replace('/\W|_/', '', $text)), 's');
+		$words = $plain($words);
+		foreach ($names as $name) {
+			$name = $plain(array_reverse(explode('\\', $name))[0]);
+			if ($name !== '' && str_ends_with($words, $name)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	/** @return list<array<mixed>> the parts of the entity's ID, and each unique value by which work could find it */
+	private static function keys(EntityManagerInterface $manager, object $entity): array
+	{
+		$unit = $manager->getUnitOfWork();
+		$class = $manager->getClassMetadata($entity::class);
+		$keys = $unit->isScheduledForInsert($entity) ? [] : [$unit->getEntityIdentifier($entity)];
+		$constraints = $class->table['uniqueConstraints'] ?? [];
+		// A proxy that is not loaded yet has no data.
+		foreach ($unit->getOriginalEntityData($entity) === [] ? [] : $class->fieldMappings as $field => $mapping) {
+			$mapping = (array) $mapping;
+			$isUnique = !empty($mapping['unique'])
+				|| in_array([$field], array_column($constraints, 'fields'), true)
+				|| in_array([$mapping['columnName']], array_column($constraints, 'columns'), true);
+			$value = $isUnique ? $class->getFieldValue($entity, $field) : null;
+			if ($value !== null && $value !== '') {
+				$keys[] = [$value];
+			}
+		}
+		return $keys;
 	}
 
 	private function hasValue(mixed $id): bool
@@ -63,10 +151,16 @@ final class Subject
 		return false;
 	}
 
-	private function hasWord(mixed $id): bool
+	/** @return list<string> the text before each place where the lock's name has this ID as a word */
+	private function wordsBefore(mixed $id): array
 	{
-		$pattern = '/(?<![[:alnum:]])' . preg_quote(self::text($id), '/') . '(?![[:alnum:]])/i';
-		return preg_match($pattern, $this->claim->name ?? '') !== 0;
+		$name = $this->claim->name ?? '';
+		$text = self::text($id);
+		if (stripos($name, $text) === false) {
+			return [];
+		}
+		$parts = preg_split('/(?<![[:alnum:]])' . preg_quote($text, '/') . '(?![[:alnum:]])/i', $name);
+		return $parts === false ? [''] : array_slice($parts, 0, -1);
 	}
 
 	private static function text(mixed $id): string

@@ -50,7 +50,8 @@ final class ReloadMappingsTest extends FenceTestCase
 		$own->gone = 1;
 		$this->app->entities->flush();
 		$this->app->other->exec('UPDATE depot_keepers SET gone = 1, version = 2 WHERE id = 2');
-		$this->assertSame([1], $this->app->handle(static fn () => self::ids($depot->keepers)));
+		$read = static fn () => self::ids($depot->keepers);
+		$this->assertSame([1], $this->app->handle($read, Shop::stamp('keeper:2')));
 		$this->assertSame([1, 1], [$other->gone, $other->version]);
 	}
 

@@ -10,6 +10,7 @@ use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Symfony\Messenger\SkipEntityReloadStamp;
+use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Invoice;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Money;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Note;
@@ -52,6 +53,61 @@ final class ReloadVersionTest extends ShapesTestCase
 		$this->assertConflict(fn () => $this->fenced($what === 'entity'
 			? fn () => $this->pay($invoice)
 			: fn ($lock) => $lock->once('id', fn () => $this->pay($this->app->entities->find(Invoice::class, $id)))));
+	}
+
+	#[DataProviderExternal(Shop::class, 'drivers')]
+	public function testDoctrineRefusesAnInvoiceThatNothingNames(string $driver): void
+	{
+		$this->start($driver);
+		$this->assertConflict(fn () => $this->fenced(fn () => $this->pay($this->invoice()), 'customer:7'));
+	}
+
+	#[TestWith(['counter:2'])]
+	#[TestWith(['billing-2'])]
+	#[TestWith(['author:shop'])]
+	public function testAnInvoiceThatRefersToWhatTheLockNamesIsReloadedAndChecked(string $name): void
+	{
+		$this->start();
+		$this->assertSame(State::Paid, $this->fenced(fn () => $this->invoice()->state, $name));
+		$this->assertConflict(fn () => $this->fenced(fn () => $this->pay($this->invoice()), $name));
+	}
+
+	/** The invoices refer to counter 2. */
+	#[TestWith(['invoice:2'])]
+	#[TestWith(['shop:invoices:2'])]
+	#[TestWith(['counter:1'])]
+	public function testTheLockOfAnotherRowMayRecordItsPayment(string $name): void
+	{
+		$this->start();
+		$amount = 2;
+		$this->fenced(fn () => $this->note("paid $amount"), $name);
+		$this->assertSame([['paid 2'], State::Open], [$this->app->notes(), $this->invoice()->state]);
+	}
+
+	public function testWorkThatClaimsTheInvoiceWithAFlushDoesNotGoOnToPay(): void
+	{
+		$this->start();
+		$claim = fn () => [$this->invoice()->state = State::Paid, $this->app->entities->flush(), $this->fail('Paid')];
+		$this->assertConflict(fn () => $this->fenced($claim, 'invoice:A:41'));
+	}
+
+	public function testTheFlushOfABusDoesNotFailAHandlerThatHasOnlyChecked(): void
+	{
+		$this->start(middleware: ['doctrine_transaction']);
+		$state = $this->app->handle(fn () => $this->invoice()->state, Shop::stamp('invoice:A-41'));
+		$this->assertSame(State::Paid, $state);
+	}
+
+	public function testANewRowMayReferToAnEntityThatNothingNames(): void
+	{
+		$this->app = $this->shapes();
+		self::fill($this->app);
+		$this->app->other->exec('UPDATE shape_contracts SET fee = 0, version = 2');
+		$this->app->handle(static function ($db, $entities): void {
+			$entities->persist(new Instalment(1, $entities->find(Contract::class, 1)));
+			$entities->flush();
+		}, Shop::stamp('fees'));
+		$this->assertCount(1, $this->app->column('SELECT id FROM shape_instalments'));
 	}
 
 	public function testAPayoutWithSqlIsRolledBackAndACheckInOnceSucceeds(): void
@@ -160,19 +216,20 @@ final class ReloadVersionTest extends ShapesTestCase
 		$this->assertConflict(fn () => $this->app->dispatch($pay, Shop::stamp(), new SkipEntityReloadStamp()));
 	}
 
-	private function start(string $driver = 'sqlite', string $change = self::OTHER_PAYS): void
+	private function start(string $driver = 'sqlite', string $change = self::OTHER_PAYS, array $middleware = []): void
 	{
-		$this->app = $this->shop($driver, ['fenced' => true]);
+		$this->app = $this->shop($driver, array_filter(['fenced' => true, 'middleware' => $middleware]));
+		$counter = $this->app->entities->find(Counter::class, 2);
 		foreach ([4, 41, 410] as $number) {
-			$this->app->entities->persist(new Invoice('A', $number));
+			$this->app->entities->persist(new Invoice('A', $number, $counter));
 		}
 		$this->app->entities->flush();
 		$this->app->other->exec($change);
 	}
 
-	private function fenced(Closure $work, string $name = 'payouts'): void
+	private function fenced(Closure $work, string $name = 'payouts'): mixed
 	{
-		$this->app->service('fenced')->run($name, $work);
+		return $this->app->service('fenced')->run($name, $work);
 	}
 
 	private function invoice(int $number = 41): Invoice

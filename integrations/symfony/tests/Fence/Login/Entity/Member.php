@@ -23,6 +23,10 @@ class Member implements UserInterface, PasswordAuthenticatedUserInterface
 	#[ORM\Embedded(columnPrefix: false)]
 	public Counts $counts;
 
+	/** Only some tests make this a version column. */
+	#[ORM\Column]
+	public int $version;
+
 	public function getPassword(): string
 	{
 		return $this->password;
