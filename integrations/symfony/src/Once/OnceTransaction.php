@@ -16,6 +16,7 @@ use RedisLock\Pdo\Table\OnceCallback;
 use RedisLock\Pdo\Table\OnExit;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\UnfinishedException;
+use RedisLock\Symfony\Rejected\RejectedValues;
 use RedisLock\Symfony\Reload\DiscardedEntities;
 use RedisLock\Symfony\Reload\Unflushed;
 use RedisLock\Symfony\Support\Connections;
@@ -41,6 +42,7 @@ final class OnceTransaction
 		private readonly ?LoggerInterface $logger = null,
 		private readonly ?UnsavedChanges $unsaved = null,
 		private readonly bool $isDevelopment = true,
+		private readonly ?RejectedValues $rejected = null,
 	) {
 	}
 
@@ -172,9 +174,7 @@ final class OnceTransaction
 
 	private function flush(Connection $db): void
 	{
-		foreach ($this->databases->managersOf($db) as $manager) {
-			$manager->flush();
-		}
+		($this->rejected ?? new RejectedValues($this->databases))->flush($this->databases->managersOf($db));
 	}
 
 	private function undo(Connection $db, OnceCall $call, int $level): void

@@ -1,0 +1,216 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests\Fence;
+
+use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\DataProviderExternal;
+use PHPUnit\Framework\Attributes\Group;
+use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Symfony\Tests\Fence\Editing\Author;
+use RedisLock\Symfony\Tests\Fence\Editing\Comment;
+use RedisLock\Symfony\Tests\Fence\Editing\EditingTestCase;
+use RedisLock\Symfony\Tests\Fence\Editing\Fields;
+use RedisLock\Symfony\Tests\Fence\Editing\Label;
+use RedisLock\Symfony\Tests\Fence\Editing\Post;
+use RedisLock\Symfony\Tests\Fence\Editing\PostController;
+use Symfony\Component\Form\FormError;
+use Symfony\Component\Form\FormInterface;
+use Symfony\Component\HttpFoundation\Request;
+
+/** run() and once() save everything but what an invalid form has written. */
+#[Group('fence')]
+final class InvalidFormTest extends EditingTestCase
+{
+	private const INVALID = ['title' => 'too long'];
+
+	/** @return iterable<string, array{array<string, mixed>, array<string, list<mixed>>}> the input, and what it stores */
+	public static function inputs(): iterable
+	{
+		yield 'an unmapped property' => [['plainPin' => '1'], ['pin' => [md5('1')]]];
+		yield 'an immutable embeddable' => [['price' => '9'], ['cents' => [9]]];
+		yield 'a reference' => [['author' => '2'], ['author' => [2]]];
+		yield 'a setter of another entity' => [['signature' => 'eve'], ['names' => ['rir', 'obo']]];
+		yield 'other links' => [['labels' => ['2']], ['labels' => [2]]];
+		yield 'no links' => [['labels' => []], ['labels' => []]];
+		$comments = [1 => ['text' => 'x'], 2 => ['text' => 'y']];
+		yield 'a removed, a changed and a new member' => [['comments' => $comments], ['comments' => ['x', 'y']]];
+	}
+
+	#[DataProviderExternal(Shop::class, 'drivers')]
+	public function testTheUsualEditAction(string $driver): void
+	{
+		$this->start($driver);
+		$controller = new PostController();
+		$controller->setContainer($this->app->service('test.service_container'));
+		$edit = fn (string $method, array $input = []): int => $controller->edit(
+			Request::create('/', $method, $input === [] ? [] : ['post' => $input]),
+			$this->post(),
+			$this->app->entities,
+			$this->app->service('fenced'),
+		)->getStatusCode();
+		$this->assertSame([200, 422], [$edit('GET'), $edit('POST', self::INVALID)]);
+		$this->assertStored();
+		$this->assertSame(Post::class . '::$title', $this->notices()[0]['context']['changes']);
+		$this->assertSame(303, $edit('POST', ['title' => 'new']));
+		$this->assertStored(['title' => ['new']]);
+	}
+
+	#[DataProvider('inputs')]
+	public function testOnlyTheCallbacksOwnChangesAreSavedAndADraftNeedsAFlush(array $input, array $stored): void
+	{
+		$this->start();
+		$this->fenced(fn () => [$this->post()->attempts++, $this->submit($input + self::INVALID)]);
+		$this->fenced(fn () => [$this->post()->attempts++, $this->author()->visits++]);
+		$this->assertStored(['attempts' => [2], 'visits' => [1, 0]]);
+
+		$this->app->entities->flush();
+		$this->fenced(static fn () => null);
+		$this->assertStored($stored + ['title' => ['too long'], 'attempts' => [2], 'visits' => [1, 0]]);
+	}
+
+	#[DataProvider('inputs')]
+	public function testAValidFormAndAFlushedDraftAreSaved(array $input, array $stored): void
+	{
+		$this->start();
+		$this->fenced(fn () => [$this->submit($input + self::INVALID), $this->app->entities->flush()]);
+		$this->assertStored($stored + ['title' => ['too long']]);
+		$this->fenced(fn () => $this->submit(['title' => 'new']));
+		$this->assertStored($stored + ['title' => ['new']]);
+	}
+
+	#[TestWith(['run'])]
+	#[TestWith(['once'])]
+	public function testAFormThatWasSubmittedBeforeTheCall(string $call): void
+	{
+		$this->start();
+		$this->submit(self::INVALID);
+		$count = fn () => $this->post()->attempts++;
+		if ($call === 'run') {
+			$this->fenced($count);
+		} else {
+			$this->assertSame([true, false], [$this->step($count), $this->step()]);
+		}
+		$this->assertStored(['attempts' => [1]]);
+	}
+
+	public function testAnErrorThatTheControllerAdds(): void
+	{
+		$this->start();
+		$this->fenced(function (): void {
+			$form = $this->submit(['title' => 'taken']);
+			$this->submit(['text' => 'ok'], new Comment());
+			$form->addError(new FormError('This title is taken'));
+		});
+		$this->assertStored();
+	}
+
+	#[TestWith(['cascade'])]
+	#[TestWith(['persist'])]
+	public function testANewEntityIsNotInserted(string $way): void
+	{
+		$this->start();
+		$this->fenced(function () use ($way): void {
+			$this->post()->addComment($comment = new Comment());
+			if ($way === 'persist') {
+				$this->app->entities->persist($comment);
+			}
+			$this->submit(['text' => 'too long'], $comment);
+			$this->post()->addComment(new Comment('own'));
+		});
+		$this->assertStored(['comments' => ['a', 'b', 'own']]);
+		$this->app->entities->flush();
+		$this->assertStored(['comments' => ['a', 'b', 'own', 'too long']]);
+	}
+
+	public function testNorIsOneThatRefersToIt(): void
+	{
+		$this->start();
+		$this->fenced(function (): void {
+			$post = new Post();
+			$post->id = 2;
+			$post->addComment(new Comment('first'));
+			$this->app->entities->persist($post);
+			$this->submit(self::INVALID, $post);
+		});
+		$this->assertStored();
+		$this->assertSame([2], $this->app->column('SELECT COUNT(*) FROM edit_comments'));
+	}
+
+	#[TestWith(['assignment', ['title' => ['fixed']]])]
+	#[TestWith(['second form', ['title' => ['fixed'], 'cents' => [9]]])]
+	#[TestWith(['refresh', ['title' => ['too long']]])]
+	public function testWhatTheCallbackDoesAfterwardsCounts(string $correction, array $stored): void
+	{
+		$this->start('pgsql');
+		$this->fenced(function () use ($correction): void {
+			$this->submit(self::INVALID + ($correction === 'second form' ? ['price' => '9'] : []));
+			match ($correction) {
+				'assignment' => $this->post()->title = 'fixed',
+				'second form' => $this->submit(['title' => 'fixed', 'price' => '9']),
+				'refresh' => [
+					$this->app->other->exec("UPDATE edit_posts SET title = 'too long'"),
+					$this->app->entities->refresh($this->post()),
+				],
+			};
+		});
+		$this->assertStored($stored);
+	}
+
+	public function testAnEntityThatIsValidatedWithoutAForm(): void
+	{
+		$this->start();
+		$validate = fn (object $entity) => $this->assertCount(1, $this->app->service('validator')->validate($entity));
+		$this->fenced(function () use ($validate): void {
+			$post = $this->post();
+			$post->comments[0]->text = 'too long';
+			$post->labels->clear();
+			$post->labels->add($this->app->entities->find(Label::class, 2));
+			$validate($post);
+			$post->attempts++;
+			$this->app->entities->persist($comment = new Comment('too long'));
+			$validate($comment);
+		});
+		$this->assertStored(['attempts' => [1]]);
+		$this->assertSame([2], $this->app->column('SELECT COUNT(*) FROM edit_comments'));
+	}
+
+	#[TestWith(['another group', 'new'])]
+	#[TestWith(['a stored value', 'too long'])]
+	#[TestWith(['corrected', 'too l'])]
+	public function testAValidationThatRejectsNothing(string $kind, string $title): void
+	{
+		$this->start();
+		if ($kind === 'a stored value') {
+			$this->app->other->exec("UPDATE edit_posts SET title = 'too long'");
+		}
+		$this->fenced(function () use ($kind): void {
+			$post = $this->post();
+			$post->author = $this->app->entities->find(Author::class, 2);
+			$post->title = $kind === 'another group' ? 'new' : 'too long';
+			$groups = $kind === 'another group' ? ['publish'] : null;
+			$this->assertCount(1, $this->app->service('validator')->validate($post, groups: $groups));
+			$post->title = $kind === 'corrected' ? 'too l' : $post->title;
+		});
+		$this->assertStored(['title' => [$title], 'author' => [2]]);
+		$this->assertSame([], $this->notices());
+	}
+
+	/** @param array<string, mixed> $input the form has a field for each key */
+	private function submit(array $input, ?object $entity = null): FormInterface
+	{
+		$builder = $this->app->service('forms')
+			->createBuilder(data: $entity ?? $this->post(), options: ['validation_groups' => ['Default']]);
+		foreach (array_keys($input) as $field) {
+			Fields::add($builder, $field);
+		}
+		return $builder->getForm()->submit($input);
+	}
+
+	private function notices(): array
+	{
+		$isNotice = static fn (array $line): bool => $line['level'] === 'notice';
+		return array_values(array_filter($this->app->service('logger')->lines, $isNotice));
+	}
+}
