@@ -9,6 +9,7 @@ use RedisLock\Pdo\Sql\CallEffect;
 use RedisLock\Pdo\Sql\QueryNames;
 use RedisLock\Pdo\Sql\StoredCode;
 use RedisLock\Pdo\Table\RawConnection;
+use WeakMap;
 
 /**
  * Finds out whether a query runs a stored function that may write, directly or through other functions and views.
@@ -34,6 +35,9 @@ final class StoredFunctions
 	/** @var array<string, CallEffect> by the names in a query. It lasts for one job, because code can be replaced */
 	private array $effects = [];
 
+	/** @var WeakMap<QueryNames, true> those of the queries that have only plain names */
+	private WeakMap $plainQueries;
+
 	private ?bool $isReadable = null;
 
 	private ?bool $hasFunctions = null;
@@ -42,6 +46,7 @@ final class StoredFunctions
 
 	public function __construct(private readonly RawConnection $raw)
 	{
+		$this->plainQueries = new WeakMap();
 	}
 
 	public function nextJob(): void
@@ -59,6 +64,7 @@ final class StoredFunctions
 		$this->views = [];
 		$this->asked = [];
 		$this->plain = [];
+		$this->plainQueries = new WeakMap();
 		$this->effects = [];
 		$this->expiresAt = hrtime()[0] + self::SECONDS_TO_KEEP;
 	}
@@ -66,6 +72,9 @@ final class StoredFunctions
 	/** Returns null if only the database can tell. */
 	public function knownEffect(QueryNames $names): ?CallEffect
 	{
+		if (isset($this->plainQueries[$names])) {
+			return CallEffect::Reads;
+		}
 		if ($names->hasEscapedName) {
 			return CallEffect::Writes;
 		}
@@ -73,7 +82,11 @@ final class StoredFunctions
 			return null;
 		}
 		$candidates = $this->candidates($names);
-		return $candidates === [[], []] ? CallEffect::Reads : $this->effects[serialize($candidates)] ?? null;
+		if ($candidates !== [[], []]) {
+			return $this->effects[serialize($candidates)] ?? null;
+		}
+		$this->plainQueries[$names] = true;
+		return CallEffect::Reads;
 	}
 
 	public function effect(QueryNames $names): CallEffect
