@@ -164,15 +164,15 @@ final class ParkedJobs
 	 */
 	private function findAmongNeighbors(int $now): array
 	{
+		// With this condition in WHERE, the limit would not bound the search.
+		$isParked = 'queue = ? and reserved_at is null and available_at between ? and ? and payload like ?';
+		$values = [$this->job->getQueue(), $now + 1, $now + $this->longestDelay, self::pattern("$this->tag:")];
 		$side = fn (string $operator, string $direction): Builder => JobsTable::of($this->job)
-			->select('id', 'queue', 'reserved_at', 'available_at')
+			->selectRaw("case when $isParked then id end as parked", $values)
 			->where('id', $operator, $this->job->getJobId())->orderBy('id', $direction)->limit(self::NEIGHBORS);
 		$neighbors = $side('<', 'desc')->unionAll($side('>', 'asc'));
-		$delayed = $neighbors->newQuery()->useWritePdo()->fromSub($neighbors, 'neighbors')
-			->where('queue', $this->job->getQueue())->whereNull('reserved_at')
-			->whereBetween('available_at', [$now + 1, $now + $this->longestDelay])->pluck('id');
-		return $delayed->isEmpty() ? [] : JobsTable::of($this->job)->whereIntegerInRaw('id', $delayed)
-			->where('payload', 'like', self::pattern("$this->tag:"))->orderBy('id')->pluck('id')->all();
+		return $neighbors->newQuery()->useWritePdo()->fromSub($neighbors, 'neighbors')
+			->whereNotNull('parked')->orderBy('parked')->pluck('parked')->all();
 	}
 
 	/** Matches the start of a value in our field. A job's text cannot imitate the key, as JSON escapes quotes. */
