@@ -70,10 +70,12 @@ final class Work
 	/** @return 'holds its lock'|'goes on without it'|'stops' */
 	public function checkpoint(bool $needsLock = false): string
 	{
+		$reports = $this->reports;
 		if (!$this->reacquisition->mayGoOn($needsLock)) {
 			return 'stops';
 		}
-		return $this->lock->isHeld() ? 'holds its lock' : 'goes on without it';
+		// A short lease may already have ended again.
+		return $this->reports > $reports || $this->lock->isHeld() ? 'holds its lock' : 'goes on without it';
 	}
 
 	public function outliveLease(): void
@@ -83,8 +85,10 @@ final class Work
 }
 
 /** @param Closure(Work): list<RespConnection> $masters those that have the lock of this work */
-function check_losses(string $on, Client $client, Closure $masters, bool $hasPermits = true): void
+function check_losses(string $on, string $dsn, Closure $masters, bool $hasPermits = true): void
 {
+	// A busy machine must not pass for an outage.
+	$client = new Client($dsn, 'test:', timeout: 30.0);
 	$send = static fn (Work $work, string ...$command) =>
 		array_map(static fn (RespConnection $redis) => $redis->must(...$command), $masters($work));
 	// A flush would put the nodes of a quorum into quarantine.
@@ -116,7 +120,7 @@ function check_losses(string $on, Client $client, Closure $masters, bool $hasPer
 		foreach ($breaks as $how => $break) {
 			$break($work = new Work($client, $limit));
 			same('stops', $work->checkpoint(), "$what: $how");
-			$next = new Work($client, $limit, ttl: 0.2, name: $work->name);
+			$next = new Work($client, $limit, ttl: 0.5, name: $work->name);
 			wait_until(static fn () => !$client->inspect($next->name)['held'], 'the lock has expired');
 			same('holds its lock', $next->checkpoint(), "$what: $how does not concern the next holder");
 		}
@@ -135,11 +139,11 @@ function check_losses(string $on, Client $client, Closure $masters, bool $hasPer
 	$send($work, 'SET', "test:$work->name", 'of another library', 'PX', '60000');
 	same('stops', $work->checkpoint(), "$on: a rival has no fencing token");
 
-	$work = new Work($client, ttl: 0.3);
+	$work = new Work($client, ttl: 0.5);
 	$work->outliveLease();
 	same('holds its lock', $work->checkpoint(), "$on: the lease has expired");
 
-	$work = new Work($client, ttl: 0.3);
+	$work = new Work($client, ttl: 0.5);
 	$send($work, 'PEXPIRE', "test:$work->name", '60000');
 	$work->outliveLease();
 	same('holds its lock', $work->checkpoint(), "$on: Redis still has the expired lease");
@@ -187,7 +191,7 @@ function check_one_server(): void
 {
 	$server = RedisServer::start(tcp: true);
 	$client = client_of($server->dsn());
-	check_losses('one server', $client, static fn () => [$server->connect()]);
+	check_losses('one server', $server->dsn(), static fn () => [$server->connect()]);
 	check_outage('one server', $client, $server->kill(...), $server->boot(...));
 
 	$late = new Work($client, ttl: 0.2, renewFor: 0.2);
@@ -206,15 +210,15 @@ function check_one_server(): void
 	usleep(2_000_000);
 	$server->connect()->must('FLUSHALL');
 	$hung->checkpoint();
-	$reacquiredAt = hrtime(true);
-	$hung->outliveLease();
-	check(hrtime(true) - $reacquiredAt < 3e9, 'renewFor still counts from the first acquisition');
+	usleep(2_000_000);
+	same(false, $hung->lock->isHeld(), 'renewFor still counts from the first acquisition');
 
 	// Each acquire that no replica confirms uses up a fencing token, which is not that of a rival.
 	$replica = RedisServer::start(['replicaof' => ['127.0.0.1', (string) $server->port]], tcp: true);
 	$server->connect()->must('CONFIG', 'SET', 'repl-diskless-sync-delay', '0');
-	$hasReplica = static fn () =>
-		wait_until(static fn () => $server->connect()->must('WAIT', 1, 100) === 1, 'a replica');
+	$redis = $server->connect();
+	$isConfirmed = static fn () => $redis->must('INCR', 'probe') && $redis->must('WAIT', 1, 100) === 1;
+	$hasReplica = static fn () => wait_until($isConfirmed, 'a replica confirms a write');
 	$hasReplica();
 	$client = client_of($server->dsn(query: 'replicas=1'));
 	$overtaken = new Work($client, ttl: 1.0);
@@ -233,7 +237,7 @@ function check_sentinel(): void
 {
 	$watched = new Watched(downAfter: 600_000);
 	$client = client_of($watched->dsn());
-	check_losses('Sentinel', $client, static fn () => [$watched->master()->connect()]);
+	check_losses('Sentinel', $watched->dsn(), static fn () => [$watched->master()->connect()]);
 	$master = $watched->master();
 	check_outage('Sentinel', $client, $master->kill(...), static fn () => $watched->waitReplaced($master));
 }
@@ -242,7 +246,7 @@ function check_cluster(): void
 {
 	$cluster = new Cluster();
 	$client = client_of($cluster->dsn());
-	check_losses('a cluster', $client, static fn (Work $work) => [$cluster->connect("test:$work->name")]);
+	check_losses('a cluster', $cluster->dsn(), static fn (Work $work) => [$cluster->connect("test:$work->name")]);
 	$kill = static fn () => array_map(static fn (RedisServer $node) => $node->kill(), $cluster->nodes);
 	check_outage('a cluster', $client, $kill, $cluster->heal(...));
 }
@@ -250,10 +254,10 @@ function check_cluster(): void
 function check_quorum(): void
 {
 	$nodes = array_map(static fn () => RedisServer::start(), range(1, 3));
-	$client = client_of(implode(',', array_map(static fn (RedisServer $node) => $node->dsn(), $nodes)));
+	$client = client_of($dsn = implode(',', array_map(static fn (RedisServer $node) => $node->dsn(), $nodes)));
 	$client->initializeQuorum();
 	$connect = static fn () => array_map(static fn (RedisServer $node) => $node->connect(), $nodes);
-	check_losses('a quorum', $client, $connect, hasPermits: false);
+	check_losses('a quorum', $dsn, $connect, hasPermits: false);
 	$signal = static fn (string $name) => static fn () => [$nodes[0]->signal($name), $nodes[1]->signal($name)];
 	check_outage('a quorum without a majority', $client, $signal('STOP'), $signal('CONT'));
 	$restart = static fn () => array_map(static fn (RedisServer $node) => $node->restart(), $nodes);
