@@ -18,6 +18,9 @@ use WeakMap;
  */
 final class RejectedValues
 {
+	/** How many failed validations may wait for a flush. A long import must not keep every invalid row alive. */
+	private const MAX_DOUBTFUL = 100;
+
 	/** @var WeakMap<FormInterface<mixed>, Edit> the forms to which a controller may still add an error */
 	private WeakMap $forms;
 
@@ -62,6 +65,7 @@ final class RejectedValues
 	/** @param Closure(): bool $isStillInvalid the application may correct the values before the flush */
 	public function addValidation(Edit $edit, Closure $isStillInvalid): void
 	{
+		$this->settleDoubts(keep: self::MAX_DOUBTFUL - 1);
 		$this->doubtful[] = [$edit, $isStillInvalid];
 	}
 
@@ -94,12 +98,7 @@ final class RejectedValues
 			$forms[] = $form;
 		}
 		array_map($this->judge(...), $forms);
-		[$doubtful, $this->doubtful] = [$this->doubtful, []];
-		foreach ($doubtful as [$edit, $isStillInvalid]) {
-			if ($isStillInvalid()) {
-				$this->reject($edit);
-			}
-		}
+		$this->settleDoubts(keep: 0);
 		$this->edits = array_filter($this->edits, self::isManaged(...));
 		foreach (array_merge(...$this->edits) as $edit) {
 			if (in_array($edit->manager, $managers, true)) {
@@ -108,6 +107,15 @@ final class RejectedValues
 		}
 		foreach (count($this->new) > 0 ? $managers : [] as $manager) {
 			(new NewEntities($manager, $this->new))->withhold($withheld);
+		}
+	}
+
+	private function settleDoubts(int $keep): void
+	{
+		foreach (array_splice($this->doubtful, 0, max(0, count($this->doubtful) - $keep)) as [$edit, $isStillInvalid]) {
+			if ($isStillInvalid()) {
+				$this->reject($edit);
+			}
 		}
 	}
 

@@ -119,6 +119,17 @@ final class Validator implements ValidatorInterface
 				return $edit;
 			}
 		}
-		return isset($edit->new[spl_object_id($root)]) ? $edit : null;
+		return array_filter($edit->new, $this->isEntity(...)) === [] ? null : $edit;
+	}
+
+	private function isEntity(object $object): bool
+	{
+		foreach ($this->databases->managers as $manager) {
+			$classes = $manager->getMetadataFactory();
+			if (!$classes->isTransient($object::class) && !$classes->getMetadataFor($object::class)->isEmbeddedClass) {
+				return true;
+			}
+		}
+		return false;
 	}
 }

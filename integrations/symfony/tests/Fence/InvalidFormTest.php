@@ -18,6 +18,7 @@ use RedisLock\Symfony\Tests\Fence\Editing\PostController;
 use Symfony\Component\Form\FormError;
 use Symfony\Component\Form\FormInterface;
 use Symfony\Component\HttpFoundation\Request;
+use WeakReference;
 
 /** run() and once() save everything but what an invalid form has written. */
 #[Group('fence')]
@@ -195,6 +196,22 @@ final class InvalidFormTest extends EditingTestCase
 		});
 		$this->assertStored(['title' => [$title], 'author' => [2]]);
 		$this->assertSame([], $this->notices());
+	}
+
+	public function testAnImportKeepsNoInvalidRowsAlive(): void
+	{
+		$this->start();
+		$this->fenced(function (): void {
+			[$bound, $row] = [new Comment(), new Comment('too long')];
+			$first = [WeakReference::create($bound), WeakReference::create($row)];
+			for ($count = 0; $count < 110; $count++) {
+				$this->submit(['text' => 'too long'], $bound);
+				$this->app->service('validator')->validate($row);
+				[$bound, $row] = [new Comment(), new Comment('too long')];
+			}
+			gc_collect_cycles();
+			$this->assertSame([null, null], [$first[0]->get(), $first[1]->get()]);
+		});
 	}
 
 	/** @param array<string, mixed> $input the form has a field for each key */

@@ -30,8 +30,9 @@ final class ReloadCollectionsTest extends ShapesTestCase
 	public function testOnceSeesAnEarlierChangeToSuchACollection(): void
 	{
 		$shop = $this->shapes('sqlite', ['fenced' => true]);
-		self::touchedBasket($shop)->tags->add($shop->entities->find(Tag::class, 'a'));
 		$once = static fn ($lock) => $lock->once('id', static fn () => null);
+		$shop->service('fenced')->run('a', $once);
+		self::touchedBasket($shop)->tags->add($shop->entities->find(Tag::class, 'a'));
 		$problem = $this->failureOf(static fn () => $shop->service('fenced')->run('a', $once));
 		$this->assertInstanceOf(CannotFenceException::class, $problem);
 		$this->assertStringContainsString(Basket::class . '::$tags', $problem->getMessage());
