@@ -32,14 +32,18 @@ final class Fences
 	/** @var WeakMap<object, array<string, Mutex|LocalFence>>|null job => name => lock, the innermost last */
 	private static ?WeakMap $locks = null;
 
-	/** @var WeakMap<Mutex|LocalFence, Claim|string|null>|null until a lock has a claim: its prefix in the fence table */
+	/** @var WeakMap<Mutex|LocalFence, Claim|array{?string, ?string}>|null until a lock has a claim: its prefixes */
 	private static ?WeakMap $claims = null;
 
-	/** Before the lock is taken, so that there is no moment in which it is held and nobody knows it. */
-	public static function add(object $job, string $name, Mutex|LocalFence $lock, ?string $prefix = null): void
+	/**
+	 * Before the lock is taken, so that there is no moment in which it is held and nobody knows it.
+	 *
+	 * @param string|null $prefix with $tenant, as for a Claim
+	 */
+	public static function add(object $job, string $name, Mutex|LocalFence $lock, ?string $prefix, ?string $tenant): void
 	{
 		self::$claims ??= new WeakMap();
-		self::$claims[$lock] = $prefix;
+		self::$claims[$lock] = [$prefix, $tenant];
 		self::$locks ??= new WeakMap();
 		// What a test has given is over.
 		self::$locks[$job] = array_diff_key(self::$locks[$job] ?? [], [self::ANY => null, $name => null]) + [$name => $lock];
@@ -188,13 +192,17 @@ final class Fences
 	public static function claim(Mutex|LocalFence $lock, string $name): Claim
 	{
 		self::$claims ??= new WeakMap();
-		$known = self::$claims[$lock] ?? null;
+		$known = self::$claims[$lock] ?? [null, null];
+		if ($known instanceof Claim) {
+			return $known;
+		}
+		[$prefix, $tenant] = $known;
 		if ($lock instanceof LocalFence) {
 			// Rows of their own, so that the fences of a laptop's clock and those of Redis never refuse each other.
 			$name .= $lock->store instanceof ArrayStore ? '' : ' (local)';
-			$known ??= Settings::isOn('fence_by_prefix') ? (string) ($lock->store->getPrefix() ?: config('cache.prefix')) : null;
+			$prefix ??= Settings::isOn('fence_by_prefix') ? (string) ($lock->store->getPrefix() ?: config('cache.prefix')) : null;
 		}
-		return $known instanceof Claim ? $known : self::$claims[$lock] = new Claim($name, (int) $lock->fence(), $known);
+		return self::$claims[$lock] = new Claim($name, (int) $lock->fence(), $prefix, $tenant);
 	}
 
 	/** The fencing token with which the job began. A lock that was acquired again after a loss has a later one. */

@@ -94,8 +94,9 @@ final class LockedRun
 		Checkpoints::reach();
 		[$this->lock, $this->store] = $this->plan->lockAndStore(new LockStores(app()), $label);
 		$this->guarded = new GuardedRun($this->lock, $terms->name, $work, $worker);
-		$prefix = Settings::isOn('fence_by_prefix', $settings) ? $this->store?->lockPrefix() : null;
-		Fences::add($work->holder(), $terms->name, $this->lock, $prefix);
+		$tenant = $this->store?->lockPrefix();
+		$prefix = Settings::isOn('fence_by_prefix', $settings) ? $tenant : null;
+		Fences::add($work->holder(), $terms->name, $this->lock, $prefix, $tenant);
 	}
 
 	/** If so, try without waiting, because the name may mean another lock in another store. */
@@ -138,7 +139,7 @@ final class LockedRun
 	{
 		$run = fn (): mixed => $this->guarded->run($code, $this->grace, $this->plan->loginEvery(), $this->reacquisition);
 		if ($this->terms->limit === null) {
-			$run = static fn (): mixed => OldSnapshot::avoid($run);
+			$run = fn (): mixed => OldSnapshot::avoid($run, $this->claim);
 		}
 		if ($this->connections === []) {
 			return $run();

@@ -9,10 +9,18 @@ use PDO;
 use PDOException;
 use RedisLock\Pdo\Sql\LockingRead;
 use RedisLock\Pdo\Sql\Syntax;
+use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Writes\FencedConnection;
 use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Pdo\Writes\Snapshot;
 
 /**
- * Knows the sessions whose queries must be locking reads at the moment, as OldSnapshot has decided.
+ * Turns the queries under a lock that has begun inside a transaction into locking reads, unless the fence table shows
+ * that the snapshot has all commits of the lock's earlier holders.
+ *
+ * It asks just before the first query that reads the snapshot. Our read then takes no snapshot that the job would not
+ * have taken, and it does not matter whether the caller has one already.
  *
  * @internal
  */
@@ -20,31 +28,69 @@ final class CurrentReads
 {
 	private const NO_SUCH_TABLE = 1146;
 
-	/** @var array<int, array{Scope, array<string, PDO>, array<string, string>}> for each running lock */
+	/** @var array<int, self> for each running lock */
 	private static array $locks = [];
 
-	/** @param array<string, PDO> $pdos the transactions that preceded the lock, by their connection */
-	public static function during(Scope $scope, array $pdos, Closure $work): mixed
+	/** @var array<string, string> by connection */
+	private array $clauses = [];
+
+	/**
+	 * @param array<string, PDO> $pdos the transactions that preceded the lock, by their connection
+	 * @param Claim|null $claim null if the lock fences no connection
+	 */
+	public function __construct(
+		private readonly Scope $scope,
+		private readonly array $pdos,
+		private readonly ?Claim $claim,
+	) {
+	}
+
+	public function during(Closure $work): mixed
 	{
-		self::$locks[spl_object_id($scope)] = [$scope, $pdos, array_map(self::clause(...), $pdos)];
+		self::$locks[spl_object_id($this)] = $this;
 		try {
 			return $work();
 		} finally {
-			unset(self::$locks[spl_object_id($scope)]);
+			unset(self::$locks[spl_object_id($this)]);
 		}
 	}
 
 	/** Returns the SQL to send instead. */
-	public static function of(PDO $pdo, string $sql): string
+	public static function of(FencedConnection $fenced, DefaultFence $default, string $sql): string
 	{
-		foreach (self::$locks as [$scope, $pdos, $clauses]) {
-			$name = array_search($pdo, $pdos, true);
-			if ($name !== false && in_array($scope, Scope::on((string) $name), true)) {
-				$hasEscapes = Syntax::hasEscapes($pdo);
-				return LockingRead::of($sql, $clauses[$name], $hasEscapes);
+		if (self::$locks === [] || $fenced->raw->driver !== 'mysql') {
+			return $sql;
+		}
+		$hasEscapes = Syntax::hasEscapes($fenced->raw->pdo());
+		$clause = LockingRead::readsSnapshot($sql, $hasEscapes) ? self::clauseOn($fenced, $default) : null;
+		return $clause === null ? $sql : LockingRead::of($sql, $clause, $hasEscapes);
+	}
+
+	/** Returns null if plain reads are enough. It may take the snapshot. */
+	public static function clauseOn(FencedConnection $fenced, DefaultFence $default): ?string
+	{
+		$pdo = $fenced->raw->pdo();
+		foreach (self::$locks as $lock) {
+			$name = array_search($pdo, $lock->pdos, true);
+			$applies = $name !== false && in_array($lock->scope, Scope::on((string) $name), true);
+			if ($applies && !$lock->hasCurrentSnapshot((string) $name, $fenced, $default)) {
+				return $lock->clauses[$name] ??= self::clause($pdo);
 			}
 		}
-		return $sql;
+		return null;
+	}
+
+	private function hasCurrentSnapshot(string $name, FencedConnection $fenced, DefaultFence $default): bool
+	{
+		// Without a claim in this database, nothing shows whether another holder has come.
+		$canTell = $this->claim !== null && in_array($this->claim, Scope::claimsOn($name), true)
+			&& $default->canFence('SELECT 1');
+		try {
+			return $canTell && $fenced->snapshotFor($this->claim) === Snapshot::Current;
+		} catch (StaleFenceException) {
+			// The query is rejected too, unless its table is exempt.
+			return false;
+		}
 	}
 
 	/**

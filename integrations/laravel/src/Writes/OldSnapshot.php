@@ -8,21 +8,27 @@ use Closure;
 use Illuminate\Database\Connection;
 use Illuminate\Database\MySqlConnection;
 use PDO;
+use PDOException;
 use PDOStatement;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
 
 /**
  * Inside a caller's transaction, MySQL answers a plain SELECT from a snapshot that may predate the lock, and accepts a
- * write that is based on it. A locking read sees the current rows, so each SELECT under such a lock becomes one.
+ * write that is based on it. This puts such transactions under CurrentReads.
  *
  * @internal
  */
 final class OldSnapshot
 {
-	/** Runs the work of an exclusive lock, whether it fences its writes or not. */
-	public static function avoid(Closure $work): mixed
+	/**
+	 * Runs the work of an exclusive lock.
+	 *
+	 * @param Claim|null $claim null if it fences no connection
+	 */
+	public static function avoid(Closure $work, ?Claim $claim): mixed
 	{
 		$connections = array_filter(DatabaseConnections::open(), self::isAffected(...));
 		if ($connections === []) {
@@ -36,10 +42,37 @@ final class OldSnapshot
 			foreach ($connections as $db) {
 				self::follow($db);
 			}
-			return CurrentReads::during($scope, array_filter($pdos), $work);
+			return (new CurrentReads($scope, array_filter($pdos), $claim))->during($work);
 		} finally {
 			$scope->close();
+			array_map(self::recordIfUncounted(...), $connections);
 			array_map(PdoSwitch::offIfUnused(...), $connections);
+		}
+	}
+
+	/** Whether a plain read in this connection's transaction could miss an earlier holder. It may take the snapshot. */
+	public static function mayBeIn(Connection $db): bool
+	{
+		$pdo = $db->getPdo();
+		if (!$pdo instanceof FencedPdo) {
+			// With its own statement class, a connection is never watched.
+			return $pdo->getAttribute(PDO::ATTR_STATEMENT_CLASS)[0] !== PDOStatement::class;
+		}
+		$pdo->spoolCursor();
+		return CurrentReads::clauseOn($pdo->fenced, $pdo->defaultFence) !== null;
+	}
+
+	/** A caller that has begun its transaction on the PDO object may also commit it there, where we cannot see it. */
+	private static function recordIfUncounted(Connection $db): void
+	{
+		$pdo = $db->getRawPdo();
+		try {
+			if ($pdo instanceof FencedPdo && $db->transactionLevel() === 0) {
+				$pdo->spoolCursor();
+				$pdo->fenced->recordClaims();
+			}
+		} catch (PDOException) {
+			// This must not hide the work's own outcome. The connection is lost, and its commit fails too.
 		}
 	}
 

@@ -76,6 +76,14 @@ abstract class DatabaseTestCase extends ApplicationTestCase
 		$this->workNextJob('database', $this->id, new WorkerOptions(sleep: 0));
 	}
 
+	/** Leaves the trace of a fenced holder of the lock "a" on MySQL, from another session. */
+	protected function recordEarlierHolder(): void
+	{
+		$this->database->pdo->exec(
+			"INSERT INTO redislock_fences VALUES ('a', 1, 1) ON DUPLICATE KEY UPDATE checks = checks + 1",
+		);
+	}
+
 	/** As another session sees it. */
 	protected function column(string $sql): array
 	{

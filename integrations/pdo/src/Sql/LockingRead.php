@@ -16,8 +16,18 @@ final class LockingRead
 {
 	private const SKIPPED = '`[^`]*+`|/\*.*?\*/|(?:--\s|\#)[^\n]*+';
 
-	private const TOKENS = '[();]|\z|(?<![\w.@$])(?:select|from|union|except|intersect|for\s+(?:update|share)'
+	private const TOKENS = '[();]|\z|(?<![\w.@$:])(?:select|from|union|except|intersect|for\s+(?:update|share)'
 		. '|in\s+share\s+mode|update|delete|(?:information|performance)_schema)(?![\w$])';
+
+	/** Whether the query reads a table from the transaction's snapshot, and takes that snapshot if there is none. */
+	public static function readsSnapshot(string $sql, bool $hasEscapes = true): bool
+	{
+		try {
+			return self::of($sql, 'for update', $hasEscapes) !== $sql;
+		} catch (CannotFenceException) {
+			return true;
+		}
+	}
 
 	/**
 	 * @param string $clause such as "for update"

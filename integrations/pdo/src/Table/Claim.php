@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Table;
 
+use RedisLock\Pdo\Dialect\TenantTag;
 use RedisLock\Pdo\StaleFenceException;
 use ValueError;
 
@@ -16,6 +17,9 @@ final class Claim
 	/** The key of its row. This is stored data. */
 	public readonly string $resource;
 
+	/** Tells its holder from those of other tenants that share the row. */
+	public readonly int $tag;
+
 	/** The first refusal that was thrown at its holder. */
 	public ?StaleFenceException $refusal = null;
 
@@ -25,11 +29,15 @@ final class Claim
 	/** @var array<string, true> the tables that have committed it, by FenceTable::place(). It outlives a session */
 	public array $storedIn = [];
 
-	/** @param string|null $prefix the prefix of the lock's key, if each prefix has its own rows */
+	/**
+	 * @param string|null $prefix the prefix of the lock's key, if each prefix has its own rows
+	 * @param string|null $tenant that prefix in any case. Without it, the holders of all prefixes are rivals
+	 */
 	public function __construct(
 		public readonly string $name,
 		public readonly int $fence,
 		public readonly ?string $prefix = null,
+		public readonly ?string $tenant = null,
 	) {
 		if ($name === '' || $fence < 1 || $fence > Limits::MAX_FENCE) {
 			$most = Limits::MAX_FENCE;
@@ -41,6 +49,7 @@ final class Claim
 		// The zero byte keeps a prefixed name apart from a plain name that reads the same.
 		$key = $prefix === null ? IdRow::avoid($name) : "\0$prefix$name";
 		$this->resource = strlen($key) > Limits::MAX_RESOURCE_LENGTH ? 'sha256:' . hash('sha256', $key) : $key;
+		$this->tag = $prefix === null && $tenant !== null ? TenantTag::of($tenant) : TenantTag::NONE;
 	}
 
 	/** @return list<string> other rows that refuse it if they are larger: that from before rows had prefixes */

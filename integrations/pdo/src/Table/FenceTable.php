@@ -9,6 +9,8 @@ use PDOException;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Dialect\Dialect;
 use RedisLock\Pdo\Dialect\MySql;
+use RedisLock\Pdo\Dialect\Seen;
+use RedisLock\Pdo\Dialect\TenantTag;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\Sql\Statement;
@@ -89,7 +91,7 @@ final class FenceTable
 		$stored = $this->storedBefore($claims);
 		$statements = [...$statements, ...$this->checks($stored)];
 		foreach (Claim::sorted($claims) as $claim) {
-			$statements[] = $this->dialect->upsert($claim->resource, $claim->fence);
+			array_push($statements, ...$this->row($claim)->record());
 		}
 		$statements = [...$statements, ...$this->checks($claims)];
 		// The floor is read last, because a clean-up raises the floor before it deletes one of these rows.
@@ -143,7 +145,8 @@ final class FenceTable
 	{
 		foreach (Claim::sorted($claims) as $claim) {
 			try {
-				RowCheck::run($this->raw->pdo(), $this->dialect, $claim->resource, $claim->fence);
+				$raise = $claim->tag === TenantTag::NONE ? null : fn (): Seen => $this->raiseTagged($claim);
+				RowCheck::run($this->raw->pdo(), $this->dialect, $claim->resource, $claim->fence, $raise);
 				$largest = $this->largest($claim->olderResources(), lock: true);
 				if ($this->raw->driver === 'pgsql' && $claim->olderResources() !== []) {
 					// A clean-up may have deleted the older row since RowCheck read the floor. A plain read is enough,
@@ -162,13 +165,14 @@ final class FenceTable
 	}
 
 	/**
-	 * As claimInTransaction(), for a transaction that calls checkFloor() before it commits.
+	 * As claimInTransaction(), for a transaction that calls record() and checkFloor() before it commits.
 	 *
 	 * MySQL cannot read the floor or an older row here: a plain read would make the transaction's snapshot, and a
-	 * locking read of an absent row would lock its gap, and so block the first claims of other names.
+	 * locking read of an absent row would lock its gap, and so block the first claims of other names. It
+	 * also only locks a row that exists, because our own write would hide the snapshot's version from missesCommits().
 	 *
 	 * @param array<Claim> $claims
-	 * @return array<int, Claim> those that need checkFloor(), by object id
+	 * @return array{array<int, Claim>, list<Claim>} those that need checkFloor(), by object id, and those for record()
 	 */
 	public function claimDeferringFloor(array $claims): array
 	{
@@ -177,21 +181,35 @@ final class FenceTable
 			if ($this->raw->driver === 'sqlite') {
 				// Write before reading, because SQLite only waits for another writer in a transaction that has not read
 				// yet.
-				$this->raw->send([$this->dialect->touch(reset($stored)->resource)]);
+				$this->raw->send([$this->touch(reset($stored))]);
 			}
 			$this->hold($stored);
 		}
-		$floorUnread = [];
+		[$floorUnread, $unrecorded] = [[], []];
 		foreach (Claim::sorted($claims) as $claim) {
-			// Read the floor now if the token is old enough to be below it, so that the job learns of a rejection at
-			// once. The clock only decides when the floor is read, and never the result.
-			if ($this->raw->driver !== 'mysql' || $claim->fence < (time() - Limits::MIN_KEEP) * 1e6) {
+			if ($this->raw->driver !== 'mysql') {
 				$this->raw->withRights(fn () => $this->claimInTransaction([$claim]));
-			} elseif ($this->raiseOnMySql($claim) || $claim->olderResources() !== []) {
+				continue;
+			}
+			[$isRecorded, $mayBeNew] = $this->lockOnMySql($claim);
+			if (!$isRecorded) {
+				$unrecorded[] = $claim;
+			}
+			if (($mayBeNew || $claim->olderResources() !== []) && !$this->checkFloorIfOld($claim, $mayBeNew)) {
 				$floorUnread[spl_object_id($claim)] = $claim;
 			}
 		}
-		return $floorUnread;
+		return [$floorUnread, $unrecorded];
+	}
+
+	/** @param array<Claim> $claims results of claimDeferringFloor() */
+	public function record(array $claims): void
+	{
+		// A transaction can have thousands, and a message has a limited size.
+		foreach (array_chunk(Claim::sorted($claims), 100) as $some) {
+			$records = array_map(fn (Claim $claim): array => $this->row($claim)->record(), $some);
+			$this->raw->send([...array_merge(...$records), ...$this->touches($some)]);
+		}
 	}
 
 	/** @param array<Claim> $claims results of claimDeferringFloor() */
@@ -206,26 +224,13 @@ final class FenceTable
 	}
 
 	/**
-	 * Whether another holder has claimed or committed since MySQL's open transaction took its snapshot. The current row
-	 * is read after the claim, because a locking read of an absent row would lock its gap.
-	 *
-	 * @param Closure(): mixed $claimNow claims inside that transaction
+	 * Whether another holder has claimed or committed since MySQL's open transaction took its snapshot. If it has none
+	 * yet, this takes it. Call it between claimDeferringFloor() and record().
 	 */
-	public function missesCommits(Claim $claim, Closure $claimNow): bool
+	public function missesCommits(Claim $claim): bool
 	{
-		$read = fn (bool $lock): array =>
-			Sql::rows($this->raw->pdo(), $this->dialect->selectChecks($claim->resource, $lock))[0] ?? [0, 0];
-		try {
-			[$fence, $seen] = $read(false);
-		} catch (PDOException $problem) {
-			throw $this->raw->missingOr($problem);
-		}
-		if ((int) $fence === $claim->fence) {
-			return false;
-		}
-		$claimNow();
-		// Our own claim has counted too.
-		return (int) $read(true)[1] > (int) $seen + 1 + count($this->touches([$claim]));
+		$seen = $this->row($claim)->read($this->raw->pdo(), lock: false);
+		return $seen[0] !== $claim->fence && $seen !== $this->row($claim)->read($this->raw->pdo(), lock: true);
 	}
 
 	/**
@@ -253,7 +258,7 @@ final class FenceTable
 	/** Whether the claim has been committed to this table, and no successor has replaced it. */
 	public function contains(Claim $claim): bool
 	{
-		return $this->largest([$claim->resource], lock: false) === $claim->fence;
+		return $this->largest([], lock: false, own: $claim) === $claim->fence;
 	}
 
 	/**
@@ -316,10 +321,12 @@ final class FenceTable
 	 *
 	 * @param array<Claim> $claims
 	 * @param array<Claim> $floorUnread as for checkFloor()
+	 * @param array<Claim> $unrecorded as for record()
 	 */
-	public function commit(array $claims, array $floorUnread): void
+	public function commit(array $claims, array $floorUnread, array $unrecorded = []): void
 	{
 		try {
+			$this->record($unrecorded);
 			$this->checkFloor($floorUnread);
 		} catch (Throwable $problem) {
 			$this->raw->rollBack();
@@ -381,7 +388,7 @@ final class FenceTable
 		$hasFailed = $problem instanceof PDOException && $this->dialect->isFailedAssertion($problem);
 		return $this->raw->withRights(function () use ($problem, $claims, $stored, $hasFailed): Throwable {
 			foreach ($claims as $claim) {
-				$largest = $this->largest([$claim->resource, ...$claim->olderResources(), ''], lock: false);
+				$largest = $this->largest([...$claim->olderResources(), ''], lock: false, own: $claim);
 				if ($largest > $claim->fence || ($largest < $claim->fence && in_array($claim, $stored, true))) {
 					return $this->refusal($claim, $largest);
 				}
@@ -438,19 +445,53 @@ final class FenceTable
 		}
 	}
 
-	/** @return bool whether the row may be new. Unlike FenceGuard, it leaves LAST_INSERT_ID() as it is */
-	private function raiseOnMySql(Claim $claim): bool
+	private function raiseTagged(Claim $claim): Seen
+	{
+		$row = $this->row($claim);
+		$this->raw->send([...$row->record(), ...$this->touches([$claim])]);
+		$stored = $row->read($this->raw->pdo(), lock: true);
+		// Each claim but the first counts in the row. So does every one in a cluster.
+		$mayBeNew = $stored === [$claim->fence, $claim->tag] || $this->raw->session()->isCluster;
+		return new Seen($row->largest($this->raw->pdo(), lock: true, row: $stored), $mayBeNew);
+	}
+
+	/**
+	 * Reads the floor now if the token is old enough to be below it, so that the job learns of a rejection at once. The
+	 * clock only decides when the floor is read, and never the result.
+	 *
+	 * @return bool whether it has read the floor
+	 */
+	private function checkFloorIfOld(Claim $claim, bool $mayBeNew): bool
+	{
+		if ($claim->fence >= (time() - Limits::MIN_KEEP) * 1e6) {
+			return false;
+		}
+		$largest = $this->largest([...($mayBeNew ? [''] : []), ...$claim->olderResources()], lock: true);
+		if ($largest > $claim->fence) {
+			// A caller that ignores the exception must not leave a new row that knows less than the floor.
+			$this->raw->send([$this->dialect->upsert($claim->resource, $largest)]);
+			throw new StaleFenceException($claim->name, $claim->fence, $largest);
+		}
+		return true;
+	}
+
+	/**
+	 * Unlike FenceGuard, it leaves LAST_INSERT_ID() as it is.
+	 *
+	 * @return array{bool, bool} whether the row has the claim's token, and whether it may be new
+	 */
+	private function lockOnMySql(Claim $claim): array
 	{
 		try {
-			$rows = $this->raw->send([
-				$this->dialect->upsert($claim->resource, $claim->fence),
-				$this->dialect->assertion($claim->resource, "= $claim->fence", lock: true),
-				...$this->touches([$claim]),
-			]);
+			$checks = $claim->tag === TenantTag::NONE ? 1 : $claim->tag;
+			$rows = $this->raw->send([$this->dialect->lockOrInsert($claim->resource, $claim->fence, $checks)]);
+			$stored = $this->row($claim)->read($this->raw->pdo(), lock: true);
+			$largest = $this->row($claim)->largest($this->raw->pdo(), lock: true, row: $stored);
 		} catch (PDOException $problem) {
-			throw $this->dialect->isFailedAssertion($problem)
-				? new StaleFenceException($claim->name, $claim->fence, $this->largest([$claim->resource], lock: true))
-				: $this->raw->missingOr($problem);
+			throw $this->raw->missingOr($problem);
+		}
+		if ($largest > $claim->fence) {
+			throw new StaleFenceException($claim->name, $claim->fence, $largest);
 		}
 		if (!$this->raw->pdo()->inTransaction()) {
 			throw new NotInTransactionException(
@@ -458,7 +499,7 @@ final class FenceTable
 					. 'because of a deadlock or a statement that commits implicitly',
 			);
 		}
-		return $rows === 1;
+		return [$stored[0] === $claim->fence, $stored[0] === $claim->fence && $rows === 1];
 	}
 
 	/** @param array<Claim> $claims */
@@ -479,7 +520,7 @@ final class FenceTable
 			// Skip the older row, which the claim has already read. If it is absent, MySQL would lock its gap and hold
 			// up other names.
 			$older = $lock && $this->raw->driver === 'mysql' ? [] : $claim->olderResources();
-			$largest = $this->largest([$claim->resource, ...$older], $lock);
+			$largest = $this->largest($older, $lock, own: $claim);
 			if ($largest !== $claim->fence) {
 				throw $this->refusal($claim, $largest);
 			}
@@ -492,9 +533,17 @@ final class FenceTable
 	 */
 	private function touches(array $claims): array
 	{
-		return $this->raw->session()->isCluster
-			? array_map(fn (Claim $claim): string => $this->dialect->touch($claim->resource), Claim::sorted($claims))
-			: [];
+		return $this->raw->session()->isCluster ? array_map($this->touch(...), Claim::sorted($claims)) : [];
+	}
+
+	private function touch(Claim $claim): string
+	{
+		return $this->dialect->touch($claim->resource, $claim->tag);
+	}
+
+	private function row(Claim $claim): LockRow
+	{
+		return new LockRow($this->dialect, $claim);
 	}
 
 	/**
@@ -534,7 +583,7 @@ final class FenceTable
 				$claims = array_filter($claims, fn (Claim $claim): bool => !$other->mayCommit($claim, $this));
 			}
 		}
-		return array_map(fn (Claim $claim): string => $this->dialect->touch($claim->resource), Claim::sorted($claims));
+		return array_map($this->touch(...), Claim::sorted($claims));
 	}
 
 	/** Whether this connection has an open transaction under the claim, on the table that the other one reaches. */
@@ -576,8 +625,7 @@ final class FenceTable
 	/** @return list<string> */
 	private function checksOf(Claim $claim): array
 	{
-		$statements = $this->touches([$claim]);
-		$statements[] = $this->dialect->assertion($claim->resource, "= $claim->fence", lock: true);
+		$statements = [...$this->touches([$claim]), ...$this->row($claim)->check()];
 		foreach ($claim->olderResources() as $resource) {
 			// Do not lock the older row. If it is absent, MySQL would lock its gap and hold up other names.
 			$statements[] = $this->dialect->assertion($resource, "<= $claim->fence", lock: false);
@@ -606,15 +654,19 @@ final class FenceTable
 			: array_filter($claims, fn (Claim $claim): bool => isset($claim->storedIn[$this->place()]));
 	}
 
-	/** @param list<string> $resources */
-	private function largest(array $resources, bool $lock): int
+	/**
+	 * @param list<string> $resources
+	 * @param Claim|null $own its row counts too
+	 */
+	private function largest(array $resources, bool $lock, ?Claim $own = null): int
 	{
 		// Use a locking read if there is a replica, because a proxy sends such a read to the primary.
 		$lock = $lock || $this->raw->hasReplica();
 		$read = fn (string $resource): int =>
 			(int) (Sql::rows($this->raw->pdo(), $this->dialect->select($resource, $lock))[0][0] ?? 0);
 		try {
-			return max([0, ...array_map($read, $resources)]);
+			$largest = $own === null ? 0 : $this->row($own)->largest($this->raw->pdo(), $lock);
+			return max([$largest, ...array_map($read, $resources)]);
 		} catch (PDOException $problem) {
 			throw $this->raw->missingOr($problem);
 		}

@@ -4,8 +4,10 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Table;
 
+use Closure;
 use PDO;
 use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Dialect\Seen;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\StaleFenceException;
@@ -17,21 +19,26 @@ use RedisLock\Pdo\StaleFenceException;
  */
 final class RowCheck
 {
-	public static function run(PDO $pdo, Dialect $dialect, string $resource, int $fence): void
+	/** @param (Closure(): Seen)|null $raise replaces Dialect::raise() */
+	public static function run(PDO $pdo, Dialect $dialect, string $resource, int $fence, ?Closure $raise = null): void
 	{
 		self::requireTransaction($pdo, $dialect);
-		self::raise($pdo, $dialect, $resource, $fence);
+		self::raise($pdo, $dialect, $resource, $fence, $raise);
 		if (Sql::mayStream($pdo)) {
 			// What looked like a transaction may have been a streamed result, which the check has ended.
 			self::requireTransaction($pdo, $dialect);
 		}
 	}
 
-	/** For a caller that has begun the transaction itself. */
-	public static function raise(PDO $pdo, Dialect $dialect, string $resource, int $fence): void
+	/**
+	 * For a caller that has begun the transaction itself.
+	 *
+	 * @param (Closure(): Seen)|null $raise as for run()
+	 */
+	public static function raise(PDO $pdo, Dialect $dialect, string $resource, int $fence, ?Closure $raise = null): void
 	{
 		$key = IdRow::avoid($resource);
-		$seen = $dialect->raise($pdo, $key, $fence);
+		$seen = $raise === null ? $dialect->raise($pdo, $key, $fence) : $raise();
 		$largest = $seen->fence;
 		if ($seen->isNew) {
 			// Either nobody has ever asked about this resource, or its row was cleaned up. In the second case it held a

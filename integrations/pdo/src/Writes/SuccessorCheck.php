@@ -11,6 +11,7 @@ use PDOException;
 use RedisLock\Pdo\Dialect\Dialects;
 use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Table\LockRow;
 
 /**
  * Asks the fence tables whether a newer holder has recorded its token, for a job that has lost its lock. The answer only
@@ -105,6 +106,7 @@ final class SuccessorCheck
 		$dialect = Dialects::of($pdo, Sql::validTable($table));
 		$read = static fn (string $resource): int =>
 			(int) (Sql::rows($pdo, $dialect->select($resource, lock: false))[0][0] ?? 0);
-		return max(array_map($read, [$this->claim->resource, ...$this->claim->olderResources()]));
+		$own = (new LockRow($dialect, $this->claim))->largest($pdo, lock: false);
+		return max([$own, ...array_map($read, $this->claim->olderResources())]);
 	}
 }

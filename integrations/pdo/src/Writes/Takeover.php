@@ -95,7 +95,7 @@ final class Takeover
 				// The old holder comes first, so that it can still read, as it could in production.
 				$claimer->claim([$claim]);
 				$this->newFence ??= max((int) ($this->takeLock)(), $claim->fence + 1);
-				$claimer->claim([new Claim($claim->name, $this->newFence, $claim->prefix)]);
+				$claimer->claim([new Claim($claim->name, $this->newFence, $claim->prefix, $claim->tenant)]);
 				$this->claimers[$claimer] = true;
 			}
 		}

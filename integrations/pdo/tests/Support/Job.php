@@ -19,9 +19,9 @@ final class Job
 
 	public FencedConnection $fenced;
 
-	public function __construct(PDO $pdo, int $fence)
+	public function __construct(PDO $pdo, int $fence, ?string $tenant = null)
 	{
-		$this->claim = new Claim('a', $fence);
+		$this->claim = new Claim('a', $fence, tenant: $tenant);
 		$this->reconnect($pdo);
 	}
 

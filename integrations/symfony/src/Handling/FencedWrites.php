@@ -8,6 +8,9 @@ use Doctrine\DBAL\Driver\Exception as DriverException;
 use Doctrine\DBAL\Exception\TableNotFoundException;
 use Doctrine\ORM\UnitOfWork;
 use PDO;
+use RedisLock\Client;
+use RedisLock\Internal;
+use RedisLock\LockProvider;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
@@ -72,9 +75,10 @@ final class FencedWrites
 		$this->reloader = new Reloader($databases, $connections, $sessionUser);
 	}
 
-	public function claim(string $name, int $fence): Claim
+	public function claim(string $name, int $fence, LockProvider $client): Claim
 	{
-		return new Claim($name, $fence, $this->prefix->get());
+		$tenant = $client instanceof Client ? Internal::settings($client)['prefix'] : null;
+		return new Claim($name, $fence, $this->prefix->get(), $tenant);
 	}
 
 	public function successorCheck(Claim $claim): SuccessorCheck

@@ -259,7 +259,8 @@ final class Locker
 		$dispatch->isBorrowed = $lender !== null;
 		$this->checkpoints->add($held->lock);
 		if ($required->fenceWrites) {
-			$dispatch->claim ??= $lender->claim ?? $this->writes->claim($required->name, $held->fence);
+			$dispatch->claim ??= $lender->claim
+				?? $this->writes->claim($required->name, $held->fence, ($this->client)());
 			if ($lender === null) {
 				$held->reacquisition->relyOn($this->writes->successorCheck($dispatch->claim));
 			}

@@ -82,6 +82,36 @@ final class OldSnapshotTest extends FenceTestCase
 		$this->assertSame([45, 0], $this->app->counters());
 	}
 
+	#[TestWith(['INSERT INTO notes (body) VALUES (1)'])]
+	#[TestWith(['SELECT id FROM counters WHERE id = 2 FOR UPDATE'])]
+	public function testTheHandlerTakesTheSnapshotAfterItHasLockedItsRow(string $first): void
+	{
+		$this->holder()();
+		$work = function (Connection $db): void {
+			$this->app->other->exec(self::DEPOSIT);
+			$db->fetchOne('SELECT id FROM counters WHERE id = 1 FOR UPDATE');
+			$db->update('counters', ['n' => $db->fetchOne(self::READ) + 1], ['id' => 1]);
+		};
+		$this->app->db->transactional(fn (Connection $db) => [
+			$db->executeQuery($first)->free(),
+			$this->app->dispatch(new Work($work), new LockStamp('a')),
+		]);
+		$this->assertSame([21, 0], $this->app->counters());
+	}
+
+	public function testASnapshotThatDbalHasNotSeenLosesNoUpdate(): void
+	{
+		$this->holder()();
+		$this->app->db->beginTransaction();
+		$this->app->db->getNativeConnection()->query(self::READ)->fetchAll();
+		$this->holder()();
+		$write = static fn (Connection $db) => $db->update('counters', ['n' => 1], ['id' => 2]);
+		$this->app->dispatch(new Work($write), new LockStamp('a'));
+		$this->add();
+		$this->app->db->commit();
+		$this->assertSame([21, 1], $this->app->counters());
+	}
+
 	public function testATransactionThatDbalDoesNotCount(): void
 	{
 		$this->app->db->executeStatement('START TRANSACTION WITH CONSISTENT SNAPSHOT');

@@ -1,0 +1,66 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use PDO;
+use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Dialect\TenantTag;
+use RedisLock\Pdo\Sql\Sql;
+
+/**
+ * A lock's row as one holder sees it. If the holder has a TenantTag, the tokens of other tenants are hidden from it.
+ *
+ * @internal
+ */
+final class LockRow
+{
+	public function __construct(private readonly Dialect $dialect, private readonly Claim $claim)
+	{
+	}
+
+	/** @return list<string> the statements that record the holder's token, and lock the row */
+	public function record(): array
+	{
+		$claim = $this->claim;
+		return $claim->tag === TenantTag::NONE
+			? [$this->dialect->upsert($claim->resource, $claim->fence)]
+			: $this->dialect->upsertTagged($claim->resource, $claim->fence, $claim->tag);
+	}
+
+	/** @return list<string> the statements that fail unless that token is the largest, and share the row */
+	public function check(): array
+	{
+		$claim = $this->claim;
+		return $claim->tag === TenantTag::NONE
+			? [$this->dialect->assertion($claim->resource, "= $claim->fence", lock: true)]
+			: $this->dialect->assertionTagged($claim->resource, $claim->fence, $claim->tag);
+	}
+
+	/** @return array{int, int} the columns fence and checks, whoever has written them. Both are 0 without a row */
+	public function read(PDO $pdo, bool $lock): array
+	{
+		$row = Sql::rows($pdo, $this->dialect->selectChecks($this->claim->resource, $lock))[0] ?? [0, 0];
+		return [(int) $row[0], (int) $row[1]];
+	}
+
+	/**
+	 * Returns the largest token that concerns the holder.
+	 *
+	 * @param array{int, int}|null $row a result of read() that is still valid
+	 */
+	public function largest(PDO $pdo, bool $lock, ?array $row = null): int
+	{
+		$claim = $this->claim;
+		[$fence, $checks] = $row ?? $this->read($pdo, $lock);
+		$isOfOtherTenant = $claim->tag !== TenantTag::NONE
+			&& !in_array(TenantTag::in($checks), [TenantTag::NONE, $claim->tag], true);
+		if ($fence <= $claim->fence || !$isOfOtherTenant) {
+			return $fence;
+		}
+		$read = fn (string $resource): int =>
+			(int) (Sql::rows($pdo, $this->dialect->select($resource, $lock))[0][0] ?? 0);
+		return max([0, ...array_map($read, TenantTag::ownRows($claim->resource, $claim->tag))]);
+	}
+}
