@@ -6,7 +6,6 @@ namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\ScriptedJob;
 use Closure;
-use Illuminate\Database\QueryException;
 use Illuminate\Queue\WorkerOptions;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
@@ -101,16 +100,19 @@ final class DefaultFenceTest extends RunTestCase
 		});
 		$this->assertSame(0, $this->job(static fn () => $readOnly(self::read(...))));
 		$readOnly(function (): void {
-			if (PHP_VERSION_ID < 80500) {
-				$this->assertThrows(fn () => $this->job($this->pay(...)), CannotFenceException::class, 'read-only');
-				$this->assertSame([0, 0], [self::read(), $this->payments]);
-				return;
-			}
-			// A check before the job could discard rows that the caller streams, so it runs as it would without a lock.
-			$this->assertSame(0, $this->job(self::read(...)));
-			$this->assertThrows(fn () => $this->job(self::add(...)), QueryException::class, 'read-only');
+			$this->assertThrows(fn () => $this->job($this->pay(...)), CannotFenceException::class, 'read-only');
+			$this->assertSame([0, 0], [self::read(), $this->payments]);
 		});
-		$this->assertCounters(0, 0);
+	}
+
+	public function testAMissingTableStopsAJobInItsCallersTransaction(): void
+	{
+		$this->prepare('pgsql');
+		DB::statement('DROP TABLE redislock_fences');
+		DB::transaction(function (): void {
+			$this->assertThrows(fn () => $this->job($this->pay(...)), CannotFenceException::class, 'redislock_fences');
+			$this->assertSame([0, 0], [self::read(), $this->payments]);
+		});
 	}
 
 	public function testAJobThatPaysAndThenReachesATenantWithoutTheTable(): void

@@ -26,6 +26,10 @@ use ReflectionMethod;
  */
 final class TableAccess
 {
+	private const STREAMS = 'A new database session cannot write to the fence table, and checking this one could '
+		. 'discard the rows that it streams. If only this session sees the table, take the lock outside the '
+		. 'transaction, or use Fenced::writes(). To create it, ' . Databases::HOW_TO_CREATE;
+
 	/** @var array<string, true> the tables that this process has found, so that later jobs need not look */
 	private static array $found = [];
 
@@ -48,7 +52,8 @@ final class TableAccess
 		try {
 			// Connecting now would tie the job to the current settings, although it may still choose a tenant there.
 			$isUsable = !$isConnected && self::isUsableInNewSession($name);
-			if ($isUsable || self::check(DB::connection($name), $isByDefault)) {
+			$elsewhere = static fn (): bool => isset(self::$found[$place]) || self::isUsableInNewSession($name);
+			if ($isUsable || self::check(DB::connection($name), $isByDefault, $elsewhere)) {
 				self::$found[$place] = true;
 			}
 		} catch (PDOException | InvalidArgumentException) {
@@ -56,8 +61,11 @@ final class TableAccess
 		}
 	}
 
-	/** @return bool false if it cannot tell now */
-	private static function check(Connection $db, bool $isByDefault): bool
+	/**
+	 * @param (Closure(): bool)|null $isUsableElsewhere whether another session can write to the table
+	 * @return bool false if it cannot tell now
+	 */
+	private static function check(Connection $db, bool $isByDefault, ?Closure $isUsableElsewhere = null): bool
 	{
 		$db->reconnectIfMissingConnection();
 		PdoSwitch::on($db);
@@ -65,11 +73,22 @@ final class TableAccess
 		if (!$pdo instanceof FencedPdo) {
 			return false;
 		}
-		// The query would take the snapshot of a caller's transaction, or discard the rows that PostgreSQL streams.
-		if ($pdo->inner->inTransaction() && (!$isByDefault || $pdo->fenced->raw->mayStream)) {
+		// The query would take the snapshot of a caller's transaction.
+		if ($pdo->inner->inTransaction() && !$isByDefault) {
 			return false;
 		}
 		$pdo->refuseOwnStatementClass();
+		// PDO does not tell whether the caller is streaming rows from PostgreSQL, which any query would discard. So
+		// this session is only asked if a refusal is likely.
+		if ($pdo->inner->inTransaction() && $pdo->fenced->raw->mayStream && $isUsableElsewhere !== null) {
+			$isReadOnly = $db->transactionLevel() > 0 && TransactionNotes::of($db)->isReadOnly;
+			if (!$isReadOnly && $isUsableElsewhere()) {
+				return true;
+			}
+			if (!$isReadOnly && !($db->getConfig('options')[PDO::ATTR_PREFETCH] ?? true)) {
+				throw new CannotFenceException(self::STREAMS);
+			}
+		}
 		$obstacle = $pdo->defaultFence->obstacle();
 		if ($obstacle !== null) {
 			throw $obstacle;
