@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Tests;
 
 use App\Models\Counter;
 use Closure;
+use Illuminate\Database\UniqueConstraintViolationException;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Http;
@@ -91,6 +92,23 @@ final class ReacquisitionTest extends RunTestCase
 		};
 		$this->assertThrows(static fn () => self::fenced($work), LostException::class);
 		$this->assertCounters($rival === 'takes' ? 10 : 0, 0);
+	}
+
+	public function testWithoutARivalTheCallerGetsTheDatabasesOwnError(): void
+	{
+		$this->useDatabase('sqlite');
+		$fail = fn (Closure $meanwhile) => fn () => self::fenced(function () use ($meanwhile): void {
+			Counter::find(1);
+			$this->redis()->del($this->key(self::NAME));
+			try {
+				DB::table('counters')->insert(['id' => 1, 'n' => 0, 'writes' => 0]);
+			} finally {
+				$meanwhile();
+			}
+		});
+		$this->assertThrows($fail(static fn () => null), UniqueConstraintViolationException::class);
+		$this->assertThrows($fail(static fn () => Cache::lock(self::NAME, 5)->get(time(...))), LostException::class);
+		$this->assertThrows($fail($this->overtake(...)), LostException::class);
 	}
 
 	public function testASuccessorThatRedisHasForgottenStillStopsTheWork(): void

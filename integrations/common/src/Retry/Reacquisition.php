@@ -119,6 +119,21 @@ final class Reacquisition
 		}
 	}
 
+	/** Whether the work has had a rival, even if it has noticed no loss. It does not acquire the lock. */
+	public function findsRival(): bool
+	{
+		try {
+			$state = $this->client->inspect($this->name, details: true);
+			if ($this->showsRival($state)) {
+				return true;
+			}
+			$isHeld = $state['token'] === $this->token->getValue();
+		} catch (FailureException) {
+			$isHeld = false;
+		}
+		return !$isHeld && ($this->isEnded || $this->table?->findsSuccessor(mayConnect: true));
+	}
+
 	private function decide(bool $needsLock): bool
 	{
 		$start = self::now();

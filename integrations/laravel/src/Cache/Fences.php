@@ -101,7 +101,6 @@ final class Fences
 	 * @param float $minHold as for GuardedMutex::release()
 	 * @param Retry|null $retry null: do not wait for a stalled Redis
 	 * @param 'job'|'callback' $work what the reports call the code that held the lock
-	 * @return bool whether the release has found the lock lost
 	 */
 	public static function giveBack(
 		Mutex|LocalFence $lock,
@@ -112,7 +111,7 @@ final class Fences
 		float $minHold = 0.0,
 		?Retry $retry = null,
 		string $work = 'job',
-	): bool {
+	): void {
 		try {
 			$inTime = $lock->isHeld();
 			// Only the lock knows whether its lease expired or a renewal found it gone.
@@ -136,11 +135,9 @@ final class Fences
 					. '. Another ' . ($work === 'job' ? 'job' : 'holder') . ' may have run at the same time. '
 					. 'Only database writes that check the fencing token are safe')));
 			}
-			return !$released;
 		} catch (Throwable $problem) {
 			// Whether the job has failed is not a matter of its lock. The lease will end.
 			report($problem);
-			return false;
 		}
 	}
 

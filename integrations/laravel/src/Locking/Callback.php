@@ -51,16 +51,14 @@ final class Callback
 		$run = new LockedRun($work, $terms, $limit, JobLabel::ofCallback($this->label));
 		$hold = 0.0;
 		try {
-			try {
-				self::acquire($run, $work, $terms);
-				$result = $this->fence($run, $terms);
-				$hold = $minHold();
-				return $result;
-			} finally {
-				$run->release($hold);
-			}
+			self::acquire($run, $work, $terms);
+			$result = $this->fence($run, $terms);
+			$hold = $minHold();
+			return $result;
 		} catch (Throwable $problem) {
 			throw self::exceptionForCaller($problem, $run, $terms->name);
+		} finally {
+			$run->release($hold);
 		}
 	}
 
@@ -120,7 +118,7 @@ final class Callback
 	{
 		$loss = Callbacks::findLoss($problem);
 		// The database may report a loss as an error of its own, such as a conflict with the next holder's write.
-		if ($loss === null && ($run->wasStopped() || ($run->hasLostLock && self::isFromDatabase($problem)))) {
+		if ($loss === null && ($run->wasStopped() || (self::isFromDatabase($problem) && $run->findsRival()))) {
 			$message = Printable::text("The lock \"$lock\" was lost while the callback ran");
 			return new LostException($message, 0, $problem);
 		}

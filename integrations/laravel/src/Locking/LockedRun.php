@@ -51,9 +51,6 @@ final class LockedRun
 	/** Null until the work has begun, and if it fences no connection. */
 	public ?Claim $claim = null;
 
-	/** Whether the lock was no longer held when the work ended, even if only its release has shown that. */
-	public bool $hasLostLock = false;
-
 	private readonly GuardedMutex|LocalFence $lock;
 
 	private readonly LockPlan $plan;
@@ -137,7 +134,8 @@ final class LockedRun
 	 */
 	public function fence(Closure $code): mixed
 	{
-		$run = fn (): mixed => $this->guarded->run($code, $this->grace, $this->plan->loginEvery(), $this->reacquisition);
+		$run = fn (): mixed =>
+			$this->guarded->run($code, $this->grace, $this->plan->loginEvery(), $this->reacquisition);
 		if ($this->terms->limit === null) {
 			$run = fn (): mixed => OldSnapshot::avoid($run, $this->claim);
 		}
@@ -178,6 +176,12 @@ final class LockedRun
 		return $this->guarded->stopped;
 	}
 
+	/** Whether somebody else has taken the lock, even if the work has not noticed that. Ask before release(). */
+	public function findsRival(): bool
+	{
+		return $this->acquiredAt !== null && ($this->reacquisition?->findsRival() ?? !$this->lock->isHeld());
+	}
+
 	/** @param float $minHold as for GuardedMutex::release() */
 	public function release(float $minHold): void
 	{
@@ -211,11 +215,14 @@ final class LockedRun
 		// The claim keeps the first fencing token, also for work without fenced writes.
 		Fences::claim($this->lock, $name);
 		$isSemaphore = $this->terms->limit !== null;
-		[$client, $key] = $isSemaphore ? $this->store->locate("$name:semaphore", false) : [$this->store->client(), $name];
-		$report = static fn () => Reporter::warn(
-			Printable::text("The lock \"$name\" was lost, but nobody else had taken it. The $kind has acquired it again"),
-		);
-		$this->reacquisition = new Reacquisition($this->lock, $client, $key, $this->plan->renewal(), $report, $isSemaphore);
+		[$client, $key] = $isSemaphore
+			? $this->store->locate("$name:semaphore", false)
+			: [$this->store->client(), $name];
+		$report = static fn () => Reporter::warn(Printable::text(
+			"The lock \"$name\" was lost, but nobody else had taken it. The $kind has acquired it again",
+		));
+		$renewFor = $this->plan->renewal();
+		$this->reacquisition = new Reacquisition($this->lock, $client, $key, $renewFor, $report, $isSemaphore);
 	}
 
 	private function giveBack(float $worked, float $minHold): void
@@ -224,8 +231,7 @@ final class LockedRun
 		if ($this->guarded->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
 			Reporter::log(WorkReports::notInterrupted($this->work, $this->guarded->whyNotInterrupted));
 		}
-		$hasLapsed = !$this->lock->isHeld();
-		$this->hasLostLock = Fences::giveBack(
+		Fences::giveBack(
 			$this->lock,
 			$this->terms->name,
 			$this->plan->lease,
@@ -234,6 +240,6 @@ final class LockedRun
 			$minHold,
 			$this->store?->retry(afterWork: true),
 			$this->work->kind,
-		) || $hasLapsed;
+		);
 	}
 }

@@ -14,8 +14,8 @@ use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Table\LockRow;
 
 /**
- * Asks the fence tables whether a newer holder has recorded its token, for a job that has lost its lock. The answer only
- * stops that job before its next outside effect. Its commits are checked either way, so a failure counts as "no".
+ * Asks the fence tables whether a newer holder has recorded its token, for a job that has lost its lock. The answer
+ * only stops that job before its next outside effect. Its commits are checked either way, so a failure counts as "no".
  *
  * It never reads inside the job's transaction, where it would see an old snapshot, or take the snapshot too early.
  *
@@ -29,7 +29,8 @@ final class SuccessorCheck
 	/**
 	 * @param list<string> $connections those that the job fences
 	 * @param Closure(string): array{PDO, string} $connect opens a session that is not persistent, and returns it with
-	 *        the name of its fence table. SQLite must not wait for a busy database, which the job itself may have locked
+	 *        the name of its fence table. SQLite must not wait for a busy database, because the job itself may have
+	 *        locked it
 	 */
 	public function __construct(
 		private readonly Claim $claim,
