@@ -59,7 +59,7 @@ final class DefaultFenceTest extends RunTestCase
 			foreach ([DB::purge(...), DB::disconnect(...), DB::getPdo(...)] as $before) {
 				$before();
 				$pays = fn () => $this->runSynchronously($this->pay(...), [$fenced]);
-				$this->assertThrows($pays, CannotFenceException::class, 'call fenceWrites(false)');
+				$this->assertThrows($pays, CannotFenceException::class, 'redislock:install');
 			}
 		}
 		$this->assertSame(0, $this->payments);

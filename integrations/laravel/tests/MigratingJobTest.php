@@ -23,7 +23,7 @@ final class MigratingJobTest extends DatabaseTestCase
 	{
 		$this->useDatabase($kind);
 		Schema::drop('redislock_fences');
-		$this->assertRemedyWorks(fn () => self::migrate('migrate'), 'call fenceWrites(false)');
+		$this->assertRemedyWorks(fn () => self::migrate('migrate'), '#a-missing-fence-table');
 	}
 
 	#[TestWith(['pgsql'])]
@@ -32,7 +32,7 @@ final class MigratingJobTest extends DatabaseTestCase
 	{
 		$this->useDatabase($kind);
 		Artisan::call('migrate:install');
-		$this->assertRemedyWorks(fn () => self::migrate('migrate:fresh'), 'call fenceWrites(false)');
+		$this->assertRemedyWorks(fn () => self::migrate('migrate:fresh'), '#a-missing-fence-table');
 	}
 
 	private static function migrate(string $command): int

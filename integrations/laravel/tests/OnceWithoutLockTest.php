@@ -209,7 +209,7 @@ final class OnceWithoutLockTest extends DatabaseTestCase
 		$onReplica = static fn () => Once::run('id', $write, 'second::read');
 		$this->assertThrows($onReplica, CannotFenceException::class, 'Use the connection "second"');
 		Schema::drop('redislock_fences');
-		$this->assertThrows(static fn () => Once::run('id', $write), CannotFenceException::class, 'artisan migrate');
+		$this->assertThrows(static fn () => Once::run('id', $write), CannotFenceException::class, 'redislock:install');
 		$this->assertSame(0, $this->database->committed());
 	}
 }

@@ -86,7 +86,7 @@ final class TableProbeTest extends RunTestCase
 		Schema::drop('redislock_fences');
 		foreach ([new Fenced('a'), Fenced::writes('a')] as $fenced) {
 			$job = fn () => $this->runSynchronously(fn () => $this->fail('it runs'), [$fenced], Counter::find(1));
-			$this->assertThrows($job, CannotFenceException::class, 'call fenceWrites(false)');
+			$this->assertThrows($job, CannotFenceException::class, 'redislock:install');
 		}
 	}
 
