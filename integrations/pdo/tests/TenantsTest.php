@@ -111,6 +111,33 @@ final class TenantsTest extends TestCase
 		}
 	}
 
+	public function testOnMySqlTheCheckLocksNoOtherRowAndNoGap(): void
+	{
+		$server = Server::fresh('mysql');
+		$job = new Job($server->connect(), 5, 'a:');
+		$job->run(self::WRITE);
+		$job->pdo->beginTransaction();
+		$job->run(self::WRITE);
+		$job->fenced->checkEarly();
+		$other = $server->connect();
+		$other->exec('SET innodb_lock_wait_timeout = 1');
+		try {
+			$this->assertSame(1, $other->exec("UPDATE redislock_fences SET fence = 1 WHERE resource = ''"));
+			$this->assertSame(2, $other->exec("INSERT INTO redislock_fences VALUES ('0', 1, 1), ('~', 1, 1)"));
+		} finally {
+			$job->pdo->rollBack();
+		}
+	}
+
+	public function testOnMySqlALimitOfZeroRowsHidesNoSuccessor(): void
+	{
+		$server = Server::fresh('mysql');
+		(new Job($server->connect(), time() * 1_000_000 + 1, 'a:'))->run(self::WRITE);
+		$job = new Job($server->connect(), time() * 1_000_000 - 1_000_000, 'a:');
+		$job->pdo->exec('SET sql_select_limit = 0');
+		$this->assertFalse($this->write($job, way: 2));
+	}
+
 	/** @param int $way 0: without a transaction, 1: in the job's own, 2: in its caller's */
 	private function write(Job $job, int $way): bool
 	{

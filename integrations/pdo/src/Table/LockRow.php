@@ -60,7 +60,7 @@ final class LockRow
 			return $fence;
 		}
 		$read = fn (string $resource): int =>
-			(int) (Sql::rows($pdo, $this->dialect->select($resource, $lock))[0][0] ?? 0);
+			(int) (Sql::rows($pdo, $this->dialect->selectChecks($resource, $lock))[0][0] ?? 0);
 		return max([0, ...array_map($read, TenantTag::ownRows($claim->resource, $claim->tag))]);
 	}
 }
