@@ -77,6 +77,7 @@ final class RunInApplicationTest extends RunTestCase
 		rescue(static fn () => DB::statement('SET innodb_snapshot_isolation = OFF'), report: false);
 		DB::unprepared('START TRANSACTION');
 		Counter::find(2);
+		$this->recordEarlierHolder('counter:1');
 		$this->addTenElsewhere();
 		self::fenced(self::add(...));
 		DB::unprepared('COMMIT');

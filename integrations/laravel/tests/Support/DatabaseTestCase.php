@@ -76,11 +76,11 @@ abstract class DatabaseTestCase extends ApplicationTestCase
 		$this->workNextJob('database', $this->id, new WorkerOptions(sleep: 0));
 	}
 
-	/** Leaves the trace of a fenced holder of the lock "a" on MySQL, from another session. */
-	protected function recordEarlierHolder(): void
+	/** Leaves the trace of a fenced holder on MySQL, from another session. */
+	protected function recordEarlierHolder(string $lock = 'a'): void
 	{
 		$this->database->pdo->exec(
-			"INSERT INTO redislock_fences VALUES ('a', 1, 1) ON DUPLICATE KEY UPDATE checks = checks + 1",
+			"INSERT INTO redislock_fences VALUES ('$lock', 1, 1) ON DUPLICATE KEY UPDATE checks = checks + 1",
 		);
 	}
 
