@@ -40,7 +40,9 @@ final class SideEffectsTest extends TestCase
 		$this->assertSame(1, self::sum($server));
 	}
 
-	public function testSerializableJobsWithDifferentLocksBothCommit(): void
+	#[TestWith([null])]
+	#[TestWith(['tenant:'])]
+	public function testSerializableJobsWithDifferentLocksBothCommit(?string $tenant): void
 	{
 		$server = Server::fresh('pgsql');
 		$jobs = [3 => new Job($server->connect(), 5), 4 => new Job($server->connect(), 5)];
@@ -51,7 +53,7 @@ final class SideEffectsTest extends TestCase
 		$server->connect()->exec('ANALYZE redislock_fences');
 		foreach ($jobs as $id => $job) {
 			$job->pdo->exec('BEGIN ISOLATION LEVEL SERIALIZABLE');
-			self::writeUnder(new Claim("lock $id", 5), $job, "INSERT INTO writes VALUES ($id, 1)");
+			self::writeUnder(new Claim("lock $id", 5, tenant: $tenant), $job, "INSERT INTO writes VALUES ($id, 1)");
 		}
 		foreach ($jobs as $job) {
 			$job->fenced->commit($job->pdo->commit(...));

@@ -57,9 +57,9 @@ final class TenantTag
 	 *
 	 * @param int|null $tag null: it stays as it is
 	 */
-	public static function counted(?int $tag = null): string
+	public static function counted(string $column, ?int $tag = null): string
 	{
-		$counted = '(checks + ' . (self::MASK + 1) . ') & ';
+		$counted = "($column + " . (self::MASK + 1) . ') & ';
 		return $tag === null ? $counted . self::ALL : "($counted" . (self::ALL - self::MASK) . ") + $tag";
 	}
 }

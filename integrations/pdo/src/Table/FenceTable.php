@@ -449,7 +449,7 @@ final class FenceTable
 	{
 		$row = $this->row($claim);
 		$this->raw->send([...$row->record(), ...$this->touches([$claim])]);
-		$stored = $row->read($this->raw->pdo(), lock: true);
+		$stored = $this->dialect->readLocked($this->raw->pdo(), $claim->resource);
 		// Each claim but the first counts in the row. So does every one in a cluster.
 		$mayBeNew = $stored === [$claim->fence, $claim->tag] || $this->raw->session()->isCluster;
 		return new Seen($row->largest($this->raw->pdo(), lock: true, row: $stored), $mayBeNew);
