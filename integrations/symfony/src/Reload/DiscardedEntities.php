@@ -8,6 +8,8 @@ use ArrayObject;
 use BackedEnum;
 use Closure;
 use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Event\PreFlushEventArgs;
+use Doctrine\ORM\Events;
 use LogicException;
 use WeakMap;
 use WeakReference;
@@ -25,6 +27,8 @@ final class DiscardedEntities
 
 	/** @var array<int, ArrayObject<int, array{EntityManagerInterface, Snapshot}>> one for each running callback */
 	private static array $guards = [];
+
+	private static ?self $listener = null;
 
 	/**
 	 * Call it before a callback, because a failed flush detaches the entities before we learn of it.
@@ -47,7 +51,27 @@ final class DiscardedEntities
 				// An outer callback may catch the failure, and go on with the entities that it has loaded.
 				self::addTo(self::$guards, $entity, $manager->get());
 			}
+			foreach ($managers as $manager) {
+				$manager->getEventManager()->addEventListener(Events::preFlush, self::$listener ??= new self());
+			}
 		};
+	}
+
+	/** The program has gone on with entities that the failure has left in their manager, so they are not discarded. */
+	public function preFlush(PreFlushEventArgs $event): void
+	{
+		$kept = [];
+		foreach (self::$entities ?? [] as $entity => $_) {
+			if ($event->getObjectManager()->contains($entity)) {
+				$kept[] = $entity;
+			}
+		}
+		foreach ($kept as $entity) {
+			unset(self::$entities[$entity]);
+			foreach (self::$guards as $watched) {
+				unset($watched[spl_object_id($entity)]);
+			}
+		}
 	}
 
 	/**

@@ -34,6 +34,21 @@ final class FailedCallbackTest extends EditingTestCase
 		$this->assertStored(['attempts' => [1]]);
 	}
 
+	public function testAnOuterCallbackMaySaveItsEntitiesAndThenClearThem(): void
+	{
+		$this->start();
+		$this->fenced(function (): void {
+			for ($batch = 1; $batch <= 2; $batch++) {
+				$post = $this->post();
+				$this->throwAfter(static fn () => null);
+				$post->attempts++;
+				$this->app->entities->flush();
+				$this->app->entities->clear();
+			}
+		}, 'outer');
+		$this->assertStored(['attempts' => [2]]);
+	}
+
 	#[TestWith(['orphans'])]
 	#[TestWith(['links'])]
 	#[TestWith(['explicit tracking'])]
