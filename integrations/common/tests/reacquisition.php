@@ -194,6 +194,26 @@ function check_one_server(): void
 	check_losses('one server', $server->dsn(), static fn () => [$server->connect()]);
 	check_outage('one server', $client, $server->kill(...), $server->boot(...));
 
+	$overtaken = new Work($client, ttl: 0.5);
+	$server->signal('STOP');
+	$overtaken->outliveLease();
+	same('goes on without it', $overtaken->checkpoint(), 'Redis stalls');
+	$server->signal('CONT');
+	$overtaken->newLock()->synchronized(static fn () => usleep(50_000), 5.0);
+	same('stops', $overtaken->checkpoint(), 'a rival just after the stall');
+
+	// The snapshot has an earlier holder, which has stored no details.
+	foreach ([null, 1] as $limit) {
+		$name = "old$limit";
+		$earlier = $limit === null ? $client->lock($name, 60.0) : $client->semaphore($name, $limit, 60.0);
+		$earlier->synchronized(static fn () => $server->connect()->must('SAVE'));
+		$work = new Work($client, $limit, name: $name);
+		$server->restart();
+		same('goes on without it', $work->checkpoint(), "$name: a finished holder has come back");
+		$server->connect()->must('FLUSHALL');
+		same('holds its lock', $work->checkpoint(), "$name: it is gone");
+	}
+
 	$late = new Work($client, ttl: 0.2, renewFor: 0.2);
 	$late->outliveLease();
 	usleep(50_000);

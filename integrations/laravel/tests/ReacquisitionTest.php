@@ -153,6 +153,26 @@ final class ReacquisitionTest extends RunTestCase
 		Http::assertSentCount(3);
 	}
 
+	public function testASlotOfAtMostOnlyOutlastsAnOutageInFencedWork(): void
+	{
+		$this->useDatabase('sqlite');
+		$inSlot = static fn (Closure $work) => (new Fenced('slot'))->expireAfter(1)->atMost(5)->run($work);
+		$this->inOutage(fn (Closure $outage) => $inSlot(function () use ($outage): void {
+			$outage();
+			usleep(100_000);
+			self::add();
+			$this->overtake();
+			self::send();
+		}));
+		$this->assertCounters(11, 0);
+
+		$unfenced = function (): void {
+			$this->redis()->rawCommand('ACL', 'SETUSER', $this->id, '-evalsha', '-eval');
+			$this->until(static fn () => Fenced::checkpoint());
+		};
+		$this->assertThrows(static fn () => $inSlot($unfenced), LostException::class);
+	}
+
 	/** Asserts that the work is stopped. Its argument begins the outage, and returns when the lease has ended. */
 	private function inOutage(Closure $work): void
 	{

@@ -32,14 +32,24 @@ final class Reacquisition
 
 	private const LONGEST_PAUSE_SECONDS = 5.0;
 
+	/** Checkpoints that follow each other so closely leave a rival hardly any time. */
+	private const BURST_SECONDS = 0.02;
+
+	/** Until failures have taken this long in all, only the checkpoints of a burst pause. */
+	private const PATIENCE_SECONDS = 10.0;
+
 	private readonly int $process;
 
-	/** In seconds of the monotonic clock, as the next two. */
+	/** In seconds of the monotonic clock, as the next three. */
 	private readonly float $firstAcquiredAt;
 
 	private float $lastAcquiredAt;
 
 	private float $pausedUntil = 0.0;
+
+	private float $lastCheckpointAt = 0.0;
+
+	private float $secondsInFailures = 0.0;
 
 	/** The owner token of the last acquisition, which the lock object hides once its lease has ended. */
 	private SensitiveParameterValue $token;
@@ -48,6 +58,9 @@ final class Reacquisition
 	private int $fence;
 
 	private ?SuccessorCheck $table = null;
+
+	/** @var (Closure(): bool)|null */
+	private ?Closure $isFencedElsewhere = null;
 
 	private bool $isEnded = false;
 
@@ -83,6 +96,16 @@ final class Reacquisition
 		$this->table = $table;
 	}
 
+	/**
+	 * Call it for a semaphore, which has no fence table of its own.
+	 *
+	 * @param Closure(): bool $isFenced whether another lock fences the work now, so that it may go on in an outage
+	 */
+	public function relyOnOtherLock(Closure $isFenced): void
+	{
+		$this->isFencedElsewhere = $isFenced;
+	}
+
 	/** Call it when the work has been stopped, and before its lock is released or handed on. */
 	public function end(): void
 	{
@@ -116,6 +139,7 @@ final class Reacquisition
 			return $this->decide($needsLock);
 		} finally {
 			$this->isAsking = false;
+			$this->lastCheckpointAt = self::now();
 		}
 	}
 
@@ -137,11 +161,12 @@ final class Reacquisition
 	private function decide(bool $needsLock): bool
 	{
 		$start = self::now();
-		if ($start >= $this->pausedUntil) {
+		if (!$this->isPaused($start)) {
 			try {
-				return $this->askRedis() && (!$needsLock || !$this->isOverdue());
+				return $this->askRedis() && (!$needsLock || (!$this->isOverdue() && $this->lock->isHeld()));
 			} catch (FailureException | LostException) {
 				$now = self::now();
+				$this->secondsInFailures += $now - $start;
 				$this->pausedUntil = $now + min(self::PAUSE_FACTOR * ($now - $start), self::LONGEST_PAUSE_SECONDS);
 			} catch (RedisLockError) {
 				// A signal handler has reached this checkpoint during another call of the lock object.
@@ -150,7 +175,14 @@ final class Reacquisition
 		if ($this->table?->findsSuccessor(mayConnect: true)) {
 			$this->end();
 		}
-		return $this->table !== null && !$needsLock;
+		return !$needsLock && ($this->table !== null || $this->isFencedElsewhere?->__invoke());
+	}
+
+	/** A stalled Redis must not cost each query a timeout, but one that has recovered may know of a rival. */
+	private function isPaused(float $now): bool
+	{
+		$isBurst = $now - $this->lastCheckpointAt < self::BURST_SECONDS;
+		return $now < $this->pausedUntil && ($isBurst || $this->secondsInFailures > self::PATIENCE_SECONDS);
 	}
 
 	/** @return bool false: there is a rival */
@@ -170,10 +202,15 @@ final class Reacquisition
 		if ($isOverdue) {
 			return true;
 		}
-		if ($this->isLeftOver($state)) {
+		// Only its details prove that the holder is not another library, which would still be working.
+		if ($this->isOutdated($state) && isset($state['details'])) {
 			$this->client->release($this->name, (string) $state['token']);
 		}
-		return $this->acquire();
+		// Until an outdated lock expires, it keeps rivals out in our place.
+		if (!$this->acquire() && !$this->isOutdated($state)) {
+			$this->end();
+		}
+		return !$this->isEnded;
 	}
 
 	/** @param array<string, mixed> $state the result of inspect() */
@@ -188,19 +225,19 @@ final class Reacquisition
 			return false;
 		}
 		// Another library's lock has no fencing token.
-		$isOtherHolder = $state['held'] && $state['token'] !== $this->token->getValue() && !$this->isLeftOver($state);
+		$isOtherHolder = $state['held'] && $state['token'] !== $this->token->getValue() && !$this->isOutdated($state);
 		return $isOtherHolder || ($state['fence'] > $fence && !$this->isUnanswered);
 	}
 
 	/**
-	 * Whether a lagging replica or an old snapshot has brought back a lock from before ours. Its details vouch for the
-	 * last fencing token being its own.
+	 * Whether a lagging replica or an old snapshot has brought back a holder from before ours. A later one would have
+	 * used up a larger fencing token.
 	 *
 	 * @param array<string, mixed> $state the result of inspect()
 	 */
-	private function isLeftOver(array $state): bool
+	private function isOutdated(array $state): bool
 	{
-		return isset($state['details']) && $state['fence'] !== null && $state['fence'] < $this->fence;
+		return $state['held'] && $state['fence'] !== null && $state['fence'] < $this->fence;
 	}
 
 	private function acquire(): bool
@@ -217,7 +254,6 @@ final class Reacquisition
 			throw $failure;
 		}
 		if ($fence === null) {
-			$this->end();
 			return false;
 		}
 		$this->isUnanswered = false;

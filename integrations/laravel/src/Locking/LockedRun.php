@@ -29,6 +29,7 @@ use RedisLock\Laravel\Writes\SpareSession;
 use RedisLock\Laravel\Writes\TableAccess;
 use RedisLock\Laravel\Writes\UnfencedWrites;
 use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\SuccessorCheck;
 
 /**
@@ -223,6 +224,9 @@ final class LockedRun
 		));
 		$renewFor = $this->plan->renewal();
 		$this->reacquisition = new Reacquisition($this->lock, $client, $key, $renewFor, $report, $isSemaphore);
+		if ($isSemaphore) {
+			$this->reacquisition->relyOnOtherLock(static fn (): bool => Scope::claimsOf(Scope::on(null)) !== []);
+		}
 	}
 
 	private function giveBack(float $worked, float $minHold): void

@@ -156,7 +156,7 @@ final class Dispatch
 	public function takeFinished(string $name): ?HeldLock
 	{
 		foreach ($this->finished[$name] ?? [] as $id => $held) {
-			if ($held->minHold <= $held->age() / 1e9 && $held->mutex->isHeld()) {
+			if ($held->minHold <= $held->age() / 1e9 && $held->lock->mayGoOn() && $held->mutex->isHeld()) {
 				unset($this->finished[$name][$id]);
 				return $held;
 			}

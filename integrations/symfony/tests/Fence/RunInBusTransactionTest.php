@@ -9,8 +9,11 @@ use DomainException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use RedisLock\Client;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Work;
+use RedisLock\Symfony\Tests\Support\Redis;
 
 /** Fenced::run() in a handler or scheduled task whose bus has doctrine_transaction. */
 #[Group('fence')]
@@ -43,6 +46,21 @@ final class RunInBusTransactionTest extends FenceTestCase
 		$this->assertSame(['handled'], $this->app->consume());
 		$this->assertSame([[true, 0], [true, 2], [true, 2], [true, 6]], $seen);
 		$this->assertSame([[8, 0], false], [$this->app->counters(), $this->isHeld()]);
+	}
+
+	public function testALockThatIsLostWithoutARivalStillPassesToTheNextCall(): void
+	{
+		$this->app = $this->shop('sqlite', self::SETTINGS);
+		$this->app->dispatch(new Work(function (): void {
+			$lock = $this->app->service('fenced')->run('a', function (): MessageLock {
+				$this->app->entities->find(Counter::class, 1)->n++;
+				return current($this->app->service(Checkpoints::class)->locks());
+			});
+			Redis::shared()->command('FLUSHALL');
+			$this->assertFalse($lock->renew());
+			$this->add();
+		}));
+		$this->assertSame([[2, 0], false], [$this->app->counters(), $this->isHeld()]);
 	}
 
 	public function testALaterFailureRollsTheCallbackBack(): void
