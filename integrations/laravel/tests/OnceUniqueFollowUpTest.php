@@ -13,6 +13,7 @@ use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Once;
@@ -132,6 +133,18 @@ final class OnceUniqueFollowUpTest extends RunTestCase
 			DB::afterCommit(static fn () => throw new DomainException());
 		}), DomainException::class);
 		$this->assertSame([3, true], [Queue::size(), self::isLocked(new UniqueJob('committed'))]);
+	}
+
+	#[Group('since-13')]
+	public function testAJobThatARouteHasSentToAnotherQueueKeepsItsLock(): void
+	{
+		$this->prepare('sqlite', 'redislock', 'database', false);
+		Queue::route(UniqueJob::class, "$this->id-mail", 'redis');
+		$fails = static fn () =>
+			Once::run('a', static fn () => UniqueJob::dispatch('a') && throw new DomainException());
+		$this->assertThrows($fails, DomainException::class);
+		Once::run('a', static fn () => UniqueJob::dispatch('a'));
+		$this->assertSame(1, Queue::connection('redis')->size("$this->id-mail"));
 	}
 
 	private function prepare(string $kind, string $store, string $queue, bool $afterCommit): void

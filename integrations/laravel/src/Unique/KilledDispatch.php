@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Unique;
 
+use Illuminate\Bus\Dispatcher;
 use Illuminate\Bus\UniqueLock;
 use Illuminate\Contracts\Queue\ShouldBeUnique;
 use Illuminate\Foundation\Bus\PendingDispatch;
@@ -13,6 +14,7 @@ use RedisLock\Common\Retry\Retry;
 use RedisLock\Laravel\Queue\QueuedJobs;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Writes\CallbackWatcher;
+use ReflectionMethod;
 
 use function Illuminate\Support\enum_value;
 
@@ -51,9 +53,32 @@ final class KilledDispatch
 			return false;
 		}
 		$owner = (string) $state['token'];
-		$queue = app('queue')->connection(enum_value($job->connection ?? null));
-		return QueuedJobs::has($queue, enum_value($job->queue ?? null), $owner) === false
-			&& $retry->releaseToken($client, $name, $owner);
+		return self::isQueued($job, $owner) === false && $retry->releaseToken($client, $name, $owner);
+	}
+
+	/** @return bool|null null: unknown, as for a job that chooses its queue in its own queue() method */
+	private static function isQueued(object $job, string $owner): ?bool
+	{
+		if (method_exists($job, 'queue')) {
+			return null;
+		}
+		$connection = app('queue')->connection(self::destination($job, 'Connection'));
+		return QueuedJobs::has($connection, self::destination($job, 'Queue'), $owner);
+	}
+
+	/** @param 'Connection'|'Queue' $what */
+	private static function destination(object $job, string $what): ?string
+	{
+		$bus = app(Dispatcher::class);
+		$property = strtolower($what);
+		$route = "resolve{$what}FromQueueRoute";
+		if (!method_exists($bus, $route)) {
+			return enum_value($job->$property ?? null);
+		}
+		// Laravel 13 also has attributes and routes for this.
+		$ask = static fn (string $method, mixed ...$more) =>
+			(new ReflectionMethod($bus, $method))->invoke($bus, $job, ...$more);
+		return enum_value($ask('getAttributeValue', "Illuminate\\Queue\\Attributes\\$what", $property) ?? $ask($route));
 	}
 
 	/** Returns the job for which Laravel is acquiring this lock, if a once() callback is dispatching it. */
