@@ -99,7 +99,11 @@ final class ReloadPropertyTest extends DatabaseTestCase
 			return $next($job);
 		};
 		$before = [];
-		$write = function ($job, $next) use ($writes, &$before) {
+		$write = function ($job, $next) use ($writes, $inTransaction, &$before) {
+			// The reload only looks past a snapshot for the writes of a holder.
+			if ($inTransaction && $writes !== []) {
+				$this->recordEarlierHolder();
+			}
 			array_map($this->database->pdo->exec(...), $writes);
 			$before = [self::state($job->data), self::seen($job->data)];
 			return $next($job);
