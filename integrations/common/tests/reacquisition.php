@@ -238,7 +238,8 @@ function check_one_server(): void
 	$server->connect()->must('CONFIG', 'SET', 'repl-diskless-sync-delay', '0');
 	$redis = $server->connect();
 	$isConfirmed = static fn () => $redis->must('INCR', 'probe') && $redis->must('WAIT', 1, 100) === 1;
-	$hasReplica = static fn () => wait_until($isConfirmed, 'a replica confirms a write');
+	// The first write may have come with the snapshot, before the master streams its commands.
+	$hasReplica = static fn () => wait_until(static fn () => $isConfirmed() && $isConfirmed(), 'a replica confirms');
 	$hasReplica();
 	$client = client_of($server->dsn(query: 'replicas=1'));
 	$overtaken = new Work($client, ttl: 1.0);
