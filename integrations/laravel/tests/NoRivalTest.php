@@ -88,8 +88,9 @@ final class NoRivalTest extends DatabaseTestCase
 		foreach ($runs as $name => $run) {
 			$ours = $run(Locks::Ours);
 			$expected = $run(Locks::Laravels);
-			$unplanned = array_diff($expected['exceptions'], [Steps::MISHAP, 'failed']);
-			$unplanned += array_diff($expected['neighbor'], ['paid']);
+			// MySQL locks a gap when it rolls an insert back to a savepoint. The neighbor then waits under both locks.
+			$neighbor = preg_grep('/^paid$|Lock wait timeout/', $expected['neighbor'], PREG_GREP_INVERT);
+			$unplanned = [...array_diff($expected['exceptions'], [Steps::MISHAP, 'failed']), ...$neighbor];
 			$this->assertSame([], $unplanned, "This program is not correct, $name: $program");
 			$lines = [];
 			foreach ($expected as $part => $value) {
