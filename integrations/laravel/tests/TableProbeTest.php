@@ -28,8 +28,8 @@ final class TableProbeTest extends RunTestCase
 			DB::connection();
 		}
 		$request = static fn () => (new Fenced('counter:1'))->run(static fn () => self::add());
-		// The updates are the probe, the claim, the request's write, and the count of its commit.
-		$this->assertSame([1, 4], $this->counted($request, 'Connections', 'Com_update'));
+		// The updates are the probe, the request's write, and the count of its commit.
+		$this->assertSame([1, 3], $this->counted($request, 'Connections', 'Com_update'));
 		$this->assertCounters(1, 0);
 	}
 
@@ -74,8 +74,7 @@ final class TableProbeTest extends RunTestCase
 	{
 		$this->prepare('mysql');
 		$job = fn () => $this->runSynchronously(static fn () => null, [new Fenced('a')], Counter::find(1));
-		// The claim has one of each.
-		$this->assertSame([1, 1], $this->counted($job, 'Com_update', 'Com_insert'));
+		$this->assertSame([0, 1], $this->counted($job, 'Com_update', 'Com_insert'));
 	}
 
 	#[TestWith(['pgsql', 'production'])]

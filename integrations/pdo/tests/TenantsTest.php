@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests;
 
+use PDO;
 use PDOException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\TestWith;
@@ -11,8 +12,11 @@ use PHPUnit\Framework\TestCase;
 use Random\Engine\Mt19937;
 use Random\Randomizer;
 use RedisLock\Pdo\CleanUp;
+use RedisLock\Pdo\Dialect\TenantTag;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Table\FenceTable;
 use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Server;
 
@@ -136,6 +140,82 @@ final class TenantsTest extends TestCase
 		$job = new Job($server->connect(), time() * 1_000_000 - 1_000_000, 'a:');
 		$job->pdo->exec('SET sql_select_limit = 0');
 		$this->assertFalse($this->write($job, way: 2));
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testAConnectionOnlySendsTheLongFormOnceItHasMetAnotherTenant(string $driver): void
+	{
+		$pdo = new class (Server::fresh($driver)->dsn) extends PDO {
+			/** @var list<string> */
+			public array $forms = [];
+
+			public function exec(string $statement): int|false
+			{
+				if (str_contains($statement, 'redislock_fences')) {
+					$this->forms[] = str_contains($statement, bin2hex(TenantTag::rowsOf('a'))) ? 'long' : 'short';
+				}
+				return parent::exec($statement);
+			}
+		};
+		$table = new FenceTable($pdo, 'redislock_fences', 'create it');
+		$claim = static function (int $fence, string $tenant) use ($pdo, $table): array {
+			$pdo->forms = [];
+			$table->claim([new Claim('a', $fence, tenant: $tenant)], thenBegin: false);
+			$query = 'SELECT fence, checks FROM redislock_fences WHERE fence > 0 ORDER BY fence DESC';
+			return [$pdo->forms, $pdo->query($query)->fetchAll(PDO::FETCH_NUM)];
+		};
+		[$a, $b, $count] = [TenantTag::of('a:'), TenantTag::of('b:'), 1 << 40];
+		$this->assertSame([['short'], [[1, $a]]], $claim(1, 'a:'));
+		$this->assertSame([['short'], [[2, $a + $count]]], $claim(2, 'a:'));
+		$this->assertSame([['short'], [[2, $a + $count]]], $claim(2, 'a:'));
+		$pdo->forms = [];
+		$table->autocommit([new Claim('a', 2, tenant: 'a:')], static fn () => $pdo->exec(self::WRITE));
+		$this->assertSame([$driver === 'pgsql' ? 'long' : 'short'], $pdo->forms);
+		$b += $driver === 'mysql' ? $count : 0;
+		$this->assertSame([['short', 'long'], [[3, $b + 2 * $count], [2, 1]]], $claim(3, 'b:'));
+		$this->assertSame([['long'], [[4, $b + 3 * $count], [2, 1]]], $claim(4, 'b:'));
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testAnotherTenantCausesNoWarning(string $driver): void
+	{
+		$server = Server::fresh($driver);
+		$warns = [PDO::ATTR_ERRMODE => PDO::ERRMODE_WARNING];
+		[$first, $second] = [new Job($server->connect($warns), 5, 'a:'), new Job($server->connect($warns), 7, 'b:')];
+		$warnings = [];
+		set_error_handler(static function (int $level, string $message) use (&$warnings): bool {
+			if (($level & error_reporting()) !== 0) {
+				$warnings[] = $message;
+			}
+			return true;
+		});
+		$reporting = error_reporting(E_ALL);
+		try {
+			array_map(static fn (Job $job) => $job->run(self::WRITE), [$first, $second, $first]);
+		} finally {
+			error_reporting($reporting);
+			restore_error_handler();
+		}
+		$this->assertSame([[], 3], [$warnings, $second->run('SELECT value FROM writes WHERE id = 1')]);
+	}
+
+	public function testOnMySqlAnotherTenantLeavesTheNextTransactionItsIsolationLevel(): void
+	{
+		$server = Server::fresh('mysql');
+		(new Job($server->connect(), 5, 'a:'))->run(self::WRITE);
+		$pdo = $server->connect();
+		$table = new FenceTable($pdo, 'redislock_fences', 'create it');
+		$table->raw->route();
+		$pdo->exec('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');
+		$table->claim([new Claim('a', 7, tenant: 'b:')], thenBegin: true);
+		$read = static fn (): int => $pdo->query('SELECT value FROM writes WHERE id = 1')->fetchAll()[0][0];
+		try {
+			$before = $read();
+			$server->connect()->exec(self::WRITE);
+			$this->assertSame([1, 2], [$before, $read()]);
+		} finally {
+			$pdo->rollBack();
+		}
 	}
 
 	/** @param int $way 0: without a transaction, 1: in the job's own, 2: in its caller's */

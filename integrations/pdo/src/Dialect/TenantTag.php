@@ -39,6 +39,12 @@ final class TenantTag
 		return ($checks & self::VOID) === 0 ? $checks & self::MASK : self::NONE;
 	}
 
+	/** A condition for a column: whether it has this tag, which is not NONE. */
+	public static function isIn(string $column, int $tag): string
+	{
+		return "$column & " . self::MASK . " = $tag";
+	}
+
 	/** The key of the row that keeps a tenant's token once the lock's row has another tenant's, without the tag. */
 	public static function rowsOf(string $resource): string
 	{

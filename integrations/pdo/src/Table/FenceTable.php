@@ -51,8 +51,11 @@ final class FenceTable
 	/** @var array{list<string>, list<string>} */
 	private readonly array $aroundWrite;
 
-	/** @var WeakMap<Claim, list<string>> the statements that check it, which each write of its job sends */
+	/** @var WeakMap<Claim, array<int, list<string>>> the long and the short check, which each write of its job sends */
 	private WeakMap $checks;
+
+	/** Whether a holder has needed LockRow's long form. Later ones skip the short one, whose failure may be logged. */
+	private bool $needsLongForm = false;
 
 	/**
 	 * @param string $howToCreate the framework's way to create the table
@@ -85,22 +88,21 @@ final class FenceTable
 	{
 		$this->raw->forgetRole();
 		$this->raw->route();
-		[$statements, $end] = $this->dialect->aroundClaim($thenBegin && !$this->raw->hasReplica());
-		// First check that earlier claims are still there. If a failover has lost one, claiming again would hide that
-		// an earlier holder could write in the meantime.
+		[$begin, $end] = $this->dialect->aroundClaim($thenBegin && !$this->raw->hasReplica());
+		$end = [...$end, ...($this->raw->hasReplica() ? [] : $then)];
 		$stored = $this->storedBefore($claims);
-		$statements = [...$statements, ...$this->checks($stored)];
-		foreach (Claim::sorted($claims) as $claim) {
-			array_push($statements, ...$this->row($claim)->record());
-		}
-		$statements = [...$statements, ...$this->checks($claims)];
-		// The floor is read last, because a clean-up raises the floor before it deletes one of these rows.
-		foreach ($claims as $claim) {
-			$statements[] = $this->dialect->assertion('', "<= $claim->fence", lock: false);
-		}
+		$send = function (bool $short, bool $again) use ($claims, $stored, $begin, $end): void {
+			if ($again && $this->dialect::SURVIVES_ASSERTION) {
+				// Stay in the transaction, because a new one on MySQL would lack the caller's SET TRANSACTION.
+				$begin = [];
+			} elseif ($again) {
+				$this->raw->rollBack(isOurs: true);
+			}
+			$this->raw->send([...$begin, ...$this->claiming($claims, $stored, $short), ...$end]);
+		};
 		for ($attempt = 1;; $attempt++) {
 			try {
-				$this->raw->send([...$statements, ...$end, ...($this->raw->hasReplica() ? [] : $then)]);
+				$this->tryShortForm($claims, $send);
 				break;
 			} catch (Throwable $problem) {
 				$this->raw->rollBack(isOurs: true);
@@ -293,7 +295,7 @@ final class FenceTable
 	 */
 	public function checkBeforeCommit(array $claims, bool $isLast = true): void
 	{
-		$this->sendCounted($isLast ? $claims : [], $this->checksWithRights($claims));
+		$this->sendChecks($claims, [], mayHaveOtherRole: true, counts: $isLast);
 	}
 
 	/**
@@ -429,20 +431,82 @@ final class FenceTable
 	private function checkAndCommit(array $claims, array $then, bool $mayHaveOtherRole, bool $isOurs): void
 	{
 		try {
-			$checks = $mayHaveOtherRole ? $this->checksWithRights($claims) : $this->checks($claims);
 			if ($this->raw->endsThroughPdo($isOurs)) {
-				$this->sendCounted($claims, $checks);
+				$this->sendChecks($claims, [], $mayHaveOtherRole);
 				if (!$this->raw->pdo()->commit()) {
 					throw new PDOException((string) $this->raw->pdo()->errorInfo()[2]);
 				}
 			} else {
 				// A bare COMMIT keeps the meaning that the application's settings give it.
-				$this->sendCounted($claims, [...$checks, $isOurs ? $this->dialect::COMMIT : 'COMMIT', ...$then]);
+				$this->sendChecks($claims, [$isOurs ? $this->dialect::COMMIT : 'COMMIT', ...$then], $mayHaveOtherRole);
 			}
 		} catch (Throwable $problem) {
 			$this->raw->rollBack($then, $isOurs);
 			throw $this->refusalOr($problem, $claims, stored: $claims);
 		}
+	}
+
+	/**
+	 * @param array<Claim> $claims
+	 * @param list<string> $then statements that follow in the same message
+	 * @param bool $counts whether this check counts the commit
+	 */
+	private function sendChecks(array $claims, array $then, bool $mayHaveOtherRole, bool $counts = true): void
+	{
+		$send = function (bool $short, bool $again) use ($claims, $then, $mayHaveOtherRole, $counts): void {
+			$checks = $mayHaveOtherRole ? $this->checksWithRights($claims, $short) : $this->checks($claims, $short);
+			$this->sendCounted($counts && !$again ? $claims : [], [...$checks, ...$then]);
+		};
+		if ($this->dialect::SURVIVES_ASSERTION) {
+			$this->tryShortForm($claims, $send);
+		} else {
+			$send(false, false);
+		}
+	}
+
+	/**
+	 * Sends LockRow's short form, and the long one if its check fails.
+	 *
+	 * @param array<Claim> $claims
+	 * @param Closure(bool, bool): mixed $send is told whether to send the short form, and whether that has just failed
+	 */
+	private function tryShortForm(array $claims, Closure $send): void
+	{
+		if ($this->needsLongForm || array_diff(array_column($claims, 'tag'), [TenantTag::NONE]) === []) {
+			$send(false, false);
+			return;
+		}
+		try {
+			// @: with PDO::ERRMODE_WARNING, another tenant's token would cause a warning.
+			@$send(true, false);
+		} catch (PDOException $problem) {
+			if (!$this->dialect->isFailedAssertion($problem)) {
+				throw $problem;
+			}
+			$send(false, true);
+			$this->needsLongForm = true;
+		}
+	}
+
+	/**
+	 * @param array<Claim> $claims
+	 * @param array<Claim> $stored as for refusalOr()
+	 * @return list<string> the statements inside the transaction of claim()
+	 */
+	private function claiming(array $claims, array $stored, bool $short): array
+	{
+		// First check that earlier claims are still there. If a failover has lost one, claiming again would hide that
+		// an earlier holder could write in the meantime.
+		$statements = $this->checks($stored, $short);
+		foreach (Claim::sorted($claims) as $claim) {
+			array_push($statements, ...$this->row($claim)->record($short));
+		}
+		$statements = [...$statements, ...$this->checks($claims, $short)];
+		// The floor is read last, because a clean-up raises the floor before it deletes one of these rows.
+		foreach ($claims as $claim) {
+			$statements[] = $this->dialect->assertion('', "<= $claim->fence", lock: false);
+		}
+		return $statements;
 	}
 
 	private function raiseTagged(Claim $claim): Seen
@@ -602,12 +666,13 @@ final class FenceTable
 	 * @param array<Claim> $claims
 	 * @return list<string>
 	 */
-	private function checks(array $claims): array
+	private function checks(array $claims, bool $short): array
 	{
 		$statements = [];
 		foreach (Claim::sorted($claims) as $claim) {
-			$this->checks[$claim] ??= $this->checksOf($claim);
-			$statements = [...$statements, ...$this->checks[$claim]];
+			$this->checks[$claim] ??= [];
+			$this->checks[$claim][(int) $short] ??= $this->checksOf($claim, $short);
+			$statements = [...$statements, ...$this->checks[$claim][(int) $short]];
 		}
 		return $statements;
 	}
@@ -616,16 +681,16 @@ final class FenceTable
 	 * @param array<Claim> $claims
 	 * @return list<string>
 	 */
-	private function checksWithRights(array $claims): array
+	private function checksWithRights(array $claims, bool $short = false): array
 	{
 		[$before, $after] = $this->raw->switchOfRole(isCheck: true);
-		return [...$before, ...$this->checks($claims), ...$after];
+		return [...$before, ...$this->checks($claims, $short), ...$after];
 	}
 
 	/** @return list<string> */
-	private function checksOf(Claim $claim): array
+	private function checksOf(Claim $claim, bool $short): array
 	{
-		$statements = [...$this->touches([$claim]), ...$this->row($claim)->check()];
+		$statements = [...$this->touches([$claim]), ...$this->row($claim)->check($short)];
 		foreach ($claim->olderResources() as $resource) {
 			// Do not lock the older row. If it is absent, MySQL would lock its gap and hold up other names.
 			$statements[] = $this->dialect->assertion($resource, "<= $claim->fence", lock: false);

@@ -12,6 +12,9 @@ use RedisLock\Pdo\Sql\Sql;
 /**
  * A lock's row as one holder sees it. If the holder has a TenantTag, the tokens of other tenants are hidden from it.
  *
+ * The statements for such a holder have a short form, which costs much less. If the short check passes, the result is
+ * that of the long form. If it fails, only the long form can tell a successor from another tenant.
+ *
  * @internal
  */
 final class LockRow
@@ -21,19 +24,21 @@ final class LockRow
 	}
 
 	/** @return list<string> the statements that record the holder's token, and lock the row */
-	public function record(): array
+	public function record(bool $short = false): array
 	{
 		$claim = $this->claim;
-		return $claim->tag === TenantTag::NONE
-			? [$this->dialect->upsert($claim->resource, $claim->fence)]
-			: $this->dialect->upsertTagged($claim->resource, $claim->fence, $claim->tag);
+		return match (true) {
+			$claim->tag === TenantTag::NONE => [$this->dialect->upsert($claim->resource, $claim->fence)],
+			$short => [$this->dialect->upsertIfOwn($claim->resource, $claim->fence, $claim->tag)],
+			default => $this->dialect->upsertTagged($claim->resource, $claim->fence, $claim->tag),
+		};
 	}
 
 	/** @return list<string> the statements that fail unless that token is the largest, and share the row */
-	public function check(): array
+	public function check(bool $short = false): array
 	{
 		$claim = $this->claim;
-		return $claim->tag === TenantTag::NONE
+		return $short || $claim->tag === TenantTag::NONE
 			? [$this->dialect->assertion($claim->resource, "= $claim->fence", lock: true)]
 			: $this->dialect->assertionTagged($claim->resource, $claim->fence, $claim->tag);
 	}
