@@ -39,6 +39,15 @@ final class CallersModelsTest extends RunTestCase
 		$this->assertSame(20, self::dispatchWhileHeld(new JobWithoutTraits($counters[0])));
 	}
 
+	public function testACreatedModelGetsTheColumnsThatItHasLeftToTheDatabase(): void
+	{
+		$this->prepare();
+		$note = Note::create(['body' => 'new']);
+		$this->database->pdo->exec('UPDATE notes SET counter_id = 100');
+		self::afterWait($note, static fn () => $note->update(['counter_id' => $note->counter_id + 1]));
+		$this->assertSame([100, 101], $this->column('SELECT counter_id FROM notes ORDER BY id'));
+	}
+
 	public static function doubtfulModels(): iterable
 	{
 		$add = 'UPDATE counters SET n = 10';

@@ -74,6 +74,9 @@ final class FencedRouteRelationsTest extends RouteTestCase
 		yield [static fn ($user) => $user->counter->notes[0]->seats = 0, 'seats'];
 		yield [static fn ($user) => $user->load('counter:id')->counter->n = 5, '"n"'];
 		yield [static fn ($user) => $user->memo->isReadOnly = true, 'isReadOnly'];
+		yield [static fn ($user) => $user->memo->restriction = ['read'], 'restriction'];
+		yield [static fn ($user) => $user->memo->restriction = now(), 'restriction'];
+		yield [static fn ($user) => $user->memo->restriction = static fn () => true, 'restriction'];
 		yield [static fn ($user) => $user->counter->setRelation('plan', Note::find(1)), 'plan'];
 		yield [static fn ($user) => $user->setRelation('counter', Counter::withCount('notes')->find(1)), 'notes_count'];
 	}
@@ -82,7 +85,7 @@ final class FencedRouteRelationsTest extends RouteTestCase
 	public function testAValueThatCannotBeComputedAgainIsAConflict(Closure $early, string $name): void
 	{
 		$this->prepareRoutes($early, static fn () => self::add());
-		$cause = $this->send('/locked')->assertConflict()->exception->getPrevious();
+		$cause = $this->send('/locked')->assertConflict()->assertDontSee('Try again')->exception->getPrevious();
 		$this->assertStringContainsString($name, $cause->getMessage());
 		$this->assertCounters(0, 0);
 	}
@@ -105,6 +108,8 @@ final class FencedRouteRelationsTest extends RouteTestCase
 class Memo extends Note
 {
 	public bool $isReadOnly = false;
+
+	public mixed $restriction = null;
 
 	protected $table = 'notes';
 

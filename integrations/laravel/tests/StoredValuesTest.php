@@ -62,6 +62,17 @@ final class StoredValuesTest extends RunTestCase
 		}
 	}
 
+	#[TestWith(['decimal:2'])]
+	#[TestWith(['integer'])]
+	public function testACastDoesNotRoundARivalsChangeAway(string $cast): void
+	{
+		$this->createSamples('pgsql');
+		$old = Specimen::withCasts(['coins' => $cast])->find(Specimen::create(['coins' => '10.501'])->id);
+		DB::table('specimens')->update(['coins' => '10.504']);
+		$save = static fn () => self::fenced(static fn () => $old->update(['coins' => 77]));
+		$this->assertThrows($save, LogicException::class, '"coins" has changed');
+	}
+
 	#[TestWith([[]])]
 	#[TestWith([['text' => 'array']])]
 	public function testBracketsNeedNoMoreMemoryThanTheirText(array $casts): void

@@ -27,6 +27,9 @@ final class CallersModels
 	/** @var array<int, true> by object ID: the models that are the job's properties, or in a collection that is one */
 	private array $properties = [];
 
+	/** @var list<array{Model, array<mixed>}> the created models, with the columns that the database has filled */
+	private array $incomplete = [];
+
 	public function __construct(object $job, private readonly OriginHistory $history)
 	{
 		$this->graph = new JobGraph($job, new WeakMap());
@@ -69,6 +72,11 @@ final class CallersModels
 				}
 				$outdated[$id] = $models[$id];
 			}
+		}
+		foreach ($this->incomplete as [$model, $columns]) {
+			$attributes = $model->getAttributes();
+			$model->setRawAttributes($model->getRawOriginal() + $columns)->syncOriginal();
+			$model->setRawAttributes($attributes + $columns);
 		}
 		$merge = new Merge($this->rows, new Batches($this->rows, $outdated, $current));
 		foreach ($outdated as $id => $model) {
@@ -121,6 +129,12 @@ final class CallersModels
 		// The row could be another tenant's with the same key.
 		$canMerge = $this->history->isCertain($model->getConnectionName() ?? config('database.default'))
 			&& array_filter($row, $wouldLose, ARRAY_FILTER_USE_BOTH) === [];
+		// A created model lacks the columns that it has left to their defaults, and the holder may have changed those.
+		$unread = $model->wasRecentlyCreated ? array_diff_key($row, $model->getAttributes()) : [];
+		if (array_filter($unread, static fn (mixed $value): bool => $value !== null) !== []) {
+			$isOutdated = true;
+			$this->incomplete[] = [$model, $canMerge ? $unread : []];
+		}
 		foreach (array_intersect_key($model->getRelations(), $fresh->getRelations()) as $name => $loaded) {
 			$members = self::byKey($fresh->getRelation($name));
 			$own = self::byKey($loaded);

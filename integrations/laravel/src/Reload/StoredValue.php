@@ -78,9 +78,15 @@ final class StoredValue
 		return array_intersect_key($outdated, array_filter($converted, $differs, ARRAY_FILTER_USE_BOTH));
 	}
 
-	/** A cast may decode JSON, so it only gets a long text that can be the same value, encrypted anew. */
+	/**
+	 * A cast may round a change away, so it gets no numbers. It may also decode JSON, so it only gets a long text that
+	 * can be the same value, encrypted anew.
+	 */
 	private static function mayCast(mixed $stored, mixed $known): bool
 	{
+		if (is_numeric($stored) && is_numeric($known)) {
+			return false;
+		}
 		return !is_string($stored) || strlen($stored) <= self::SHORT
 			|| (is_string($known) && strlen($stored) <= 2 * strlen($known) && !JsonText::mayBeNested($stored));
 	}

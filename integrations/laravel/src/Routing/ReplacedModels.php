@@ -151,14 +151,22 @@ final class ReplacedModels
 		$attributes = array_filter($old->getAttributes(), static fn (mixed $value): bool => $value !== null);
 		// An attribute that was set can have the name of a column that was not selected.
 		$shadows = array_intersect_key(array_diff_key($attributes, $old->getRawOriginal()), $new->getRawOriginal());
-		$own = static fn (Model $one): array => array_map(
-			serialize(...),
-			array_filter(array_diff_key(get_object_vars($one), get_class_vars(Pivot::class)), is_scalar(...)),
-		);
-		// A listener may fill a property from the row, so only the same row must have the same value.
+		$own = static fn (Model $one): array =>
+			array_map(self::text(...), array_diff_key(get_object_vars($one), get_class_vars(Pivot::class)));
+		// Another row's model only lacks a value if it still has the default, because a listener may fill it.
 		$isSameRow = EarlyRelations::identity($old) === EarlyRelations::identity($new);
-		$properties = $isSameRow ? array_diff_assoc($own($old), $own($new)) : array_diff_key($own($old), $own($new));
+		$properties = array_diff_assoc($own($old), $own($new));
+		if (!$isSameRow) {
+			$filled = array_diff_assoc($own($new), $own($new->newInstance()));
+			$properties = array_diff_key($properties, $filled);
+		}
 		return array_key_first(array_diff_key($attributes, $new->getAttributes()) + $shadows + $properties);
+	}
+
+	/** Only the type of a closure can be compared. */
+	private static function text(mixed $value): string
+	{
+		return rescue(static fn (): string => serialize($value), get_debug_type($value), report: false);
 	}
 
 	/** The new model keeps a column that was not selected, because a controller may compute with it. */
@@ -186,7 +194,7 @@ final class ReplacedModels
 		$cause = new LogicException("The relation \"$name\" was loaded before the lock of $this->label, and would lose "
 			. "$what under the lock. Load and change it in middleware that runs after the bindings");
 		report($cause);
-		throw new ConflictHttpException('The resource has changed. Try again.', $cause);
+		throw new ConflictHttpException('The request cannot be processed under its lock.', $cause);
 	}
 
 	/**
