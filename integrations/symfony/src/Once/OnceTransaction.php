@@ -35,6 +35,8 @@ final class OnceTransaction
 		. 'For work that needs no lock, use RedisLock\Symfony\Once::run(). '
 		. 'If a test creates the MessageLock itself, pass doctrine: $managerRegistry.';
 
+	private readonly RejectedValues $rejected;
+
 	public function __construct(
 		private readonly Databases $databases,
 		private readonly ?Connections $connections = null,
@@ -42,8 +44,9 @@ final class OnceTransaction
 		private readonly ?LoggerInterface $logger = null,
 		private readonly ?UnsavedChanges $unsaved = null,
 		private readonly bool $isDevelopment = true,
-		private readonly ?RejectedValues $rejected = null,
+		?RejectedValues $rejected = null,
 	) {
+		$this->rejected = $rejected ?? new RejectedValues($databases);
 	}
 
 	/** @param Claim|null $own for a handler that is called without the bus */
@@ -118,7 +121,8 @@ final class OnceTransaction
 				throw $call->refusal;
 			}
 		};
-		$hasRun = $fence->session()->onceFor($row, $work, $db->getTransactionNestingLevel(...));
+		$watched = fn () => $this->rejected->during($work);
+		$hasRun = $fence->session()->onceFor($row, $watched, $db->getTransactionNestingLevel(...));
 		$mark = $hasRun ? null : $row->readMark($fence->session()->raw);
 		$db->commit();
 		$this->unsaved?->watch($call->id, $this->databases->managersOf($db));
@@ -174,7 +178,7 @@ final class OnceTransaction
 
 	private function flush(Connection $db): void
 	{
-		($this->rejected ?? new RejectedValues($this->databases))->flush($this->databases->managersOf($db));
+		$this->rejected->flush($this->databases->managersOf($db), OnceCall::haveCallbacksWritten() ?? false);
 	}
 
 	private function undo(Connection $db, OnceCall $call, int $level): void

@@ -67,6 +67,12 @@ final class CollectionEdit
 		return $this->added !== [] || $this->removed !== [] || $this->refilled !== null;
 	}
 
+	/** @return array<int, object> by object id */
+	public function movedMembers(): array
+	{
+		return $this->added + $this->removed;
+	}
+
 	/** @return bool whether any of it was still unsaved */
 	public function withhold(Withheld $withheld): bool
 	{

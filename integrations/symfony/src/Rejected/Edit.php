@@ -25,6 +25,9 @@ final class Edit
 	/** @var array<int, list<string>> the properties that the form has a field for */
 	public array $submitted = [];
 
+	/** The data of the form as a whole, if that is a stored entity. */
+	private ?object $root = null;
+
 	/** Whether it was valid, and has replaced what earlier forms wrote. */
 	public bool $isAccepted = false;
 
@@ -34,6 +37,58 @@ final class Edit
 	/** @param iterable<EntityManagerInterface> $managers */
 	public function __construct(private readonly iterable $managers)
 	{
+	}
+
+	/**
+	 * Returns all unflushed changes of these entities.
+	 *
+	 * @param iterable<EntityManagerInterface> $managers
+	 * @param array<object> $entities
+	 */
+	public static function sinceLoad(iterable $managers, array $entities): self
+	{
+		$edit = new self($managers);
+		foreach ($entities as $entity) {
+			$edit->add($entity, sinceLoad: true);
+		}
+		$edit->finish();
+		$edit->addMovedMembers();
+		return $edit;
+	}
+
+	/** Call it after finish(). A member that a collection has gained or lost may store the link itself. */
+	public function addMovedMembers(): void
+	{
+		foreach ($this->entities as $one) {
+			foreach (array_diff_key($one->movedMembers(), $this->entities) as $id => $member) {
+				if (NewEntities::isStored($one->manager, $member)) {
+					$this->entities[$id] = new EntityEdit($one->manager, $member, sinceLoad: true);
+					$this->entities[$id]->finish();
+				}
+			}
+		}
+	}
+
+	public function setRoot(mixed $data): void
+	{
+		$this->root = is_object($data) && $this->managerOf($data) !== null ? $data : null;
+	}
+
+	/** @return array<object> the stored entities that it has changed, and its root */
+	public function subjects(): array
+	{
+		return array_filter([...array_column($this->entities, 'entity'), $this->root]);
+	}
+
+	public function isManaged(): bool
+	{
+		return array_filter($this->entities, static fn (EntityEdit $one): bool => $one->isManaged()) !== [];
+	}
+
+	/** Whether any of its values has not been replaced, refreshed or flushed since. */
+	public function isUnsaved(): bool
+	{
+		return array_filter($this->entities, static fn (EntityEdit $one): bool => $one->isUnsaved()) !== [];
 	}
 
 	/** A new entity that the application has persisted by now stays its own, unless the form has fields for it. */

@@ -69,6 +69,33 @@ final class EntityEdit
 		unset($this->collections[$property]);
 	}
 
+	/** @return array<int, object> what its collections have gained or lost, by object id */
+	public function movedMembers(): array
+	{
+		$moved = array_map(static fn (CollectionEdit $one): array => $one->movedMembers(), $this->collections);
+		return array_replace([], ...array_values($moved));
+	}
+
+	public function isManaged(): bool
+	{
+		return $this->manager->contains($this->entity);
+	}
+
+	public function isUnsaved(): bool
+	{
+		if (!$this->isManaged()) {
+			return false;
+		}
+		$trial = new Withheld();
+		try {
+			$this->withhold($trial);
+			// An unmapped value outlasts a flush and a refresh, so it only decides if there is no other.
+			return $this->after === [] && $this->collections === [] ? !$trial->isEmpty() : $trial->names !== [];
+		} finally {
+			$trial->restore();
+		}
+	}
+
 	/** Takes back each value that the application has not replaced, refreshed or flushed since. */
 	public function withhold(Withheld $withheld): void
 	{

@@ -69,6 +69,7 @@ final class FormExtension extends AbstractTypeExtension
 		}
 		if ($form->isRoot()) {
 			unset($this->running[$form]);
+			$edit->setRoot($data);
 			$edit->finish();
 			$this->rejected->addForm($form, $edit);
 		}

@@ -46,11 +46,26 @@ final class NewEntities
 				}
 			}
 		} while (count($this->dependents) > $count);
+		foreach ($this->holders() as $entity) {
+			$this->unlink($entity, $withheld);
+		}
+	}
+
+	/** @return array<string, object> the stored entities that refer to rejected ones, by the object ids of them all */
+	public function holders(): array
+	{
+		$holders = [];
 		foreach ($this->unit->getIdentityMap() as $root => $entities) {
 			foreach ($this->manager->getClassMetadata($root)->isReadOnly ? [] : $entities as $entity) {
-				$this->unlink($entity, $withheld);
+				// A proxy that is not loaded yet has no data.
+				$found = $this->unit->getOriginalEntityData($entity) === [] ? [] : $this->rejectedIn($entity);
+				if ($found !== []) {
+					$ids = array_map(spl_object_id(...), array_merge([$entity], ...array_values($found)));
+					$holders[implode(' ', $ids)] = $entity;
+				}
 			}
 		}
+		return $holders;
 	}
 
 	private function unschedule(object $entity, Withheld $withheld): void
@@ -70,8 +85,7 @@ final class NewEntities
 	{
 		$class = $this->manager->getClassMetadata($entity::class);
 		$original = $this->unit->getOriginalEntityData($entity);
-		// A proxy that is not loaded yet has no data.
-		foreach ($original === [] ? [] : $this->rejectedIn($entity) as $field => $members) {
+		foreach ($this->rejectedIn($entity) as $field => $members) {
 			$value = $class->getFieldValue($entity, $field);
 			if ($value instanceof PersistentCollection) {
 				CollectionEdit::adding($this->manager, $value, $members)->withhold($withheld);

@@ -6,13 +6,14 @@ namespace RedisLock\Symfony\Rejected;
 
 use Closure;
 use Doctrine\ORM\EntityManagerInterface;
+use RedisLock\Symfony\Reload\Unflushed;
 use RedisLock\Symfony\Writes\Databases;
 use Symfony\Component\Form\FormInterface;
 use WeakMap;
 
 /**
  * A form writes to its entities before it is validated, even without a valid CSRF token, and relies on nobody flushing
- * them. This gives run() and once() a flush that saves everything else.
+ * them. This gives run() and once() a flush that leaves those entities out.
  *
  * @internal
  */
@@ -27,14 +28,16 @@ final class RejectedValues
 	/** @var FormInterface<mixed>|null keeps the last form, whose action may have returned before the flush */
 	private ?FormInterface $lastForm = null;
 
-	/** @var list<array{Edit, Closure(): bool}> the failed validations since the last flush */
+	/** @var list<array{Edit, Closure(): bool, Rejections}> the failed validations since the last flush */
 	private array $doubtful = [];
 
-	/** @var array<int, non-empty-list<EntityEdit>> the rejected ones, by object id and with the latest first */
-	private array $edits = [];
+	private Rejections $ofForms;
 
-	/** @var WeakMap<object, true> the objects that were rejected before they were stored */
-	private WeakMap $new;
+	/** @var list<Rejections> what validate() has rejected outside any callback, and then in each running one */
+	private array $ofRunning = [];
+
+	/** What validate() has rejected in callbacks that have ended without writing anything else. */
+	private Rejections $ofEnded;
 
 	public function __construct(private readonly Databases $databases)
 	{
@@ -44,9 +47,11 @@ final class RejectedValues
 	public function reset(): void
 	{
 		$this->forms = new WeakMap();
-		$this->new = new WeakMap();
 		$this->lastForm = null;
-		$this->doubtful = $this->edits = [];
+		$this->doubtful = [];
+		$this->ofForms = new Rejections();
+		$this->ofEnded = new Rejections();
+		$this->ofRunning = array_map(static fn (): Rejections => new Rejections(), $this->ofRunning ?: [null]);
 	}
 
 	public function begin(): Edit
@@ -66,57 +71,84 @@ final class RejectedValues
 	public function addValidation(Edit $edit, Closure $isStillInvalid): void
 	{
 		$this->settleDoubts(keep: self::MAX_DOUBTFUL - 1);
-		$this->doubtful[] = [$edit, $isStillInvalid];
+		$this->doubtful[] = [$edit, $isStillInvalid, $this->ofRunning[count($this->ofRunning) - 1]];
 	}
 
-	/** @param array<EntityManagerInterface> $managers */
-	public function flush(array $managers): void
+	/**
+	 * @template T
+	 * @param Closure(): T $work a callback of run() or once(), followed by its flush
+	 * @return T
+	 */
+	public function during(Closure $work): mixed
 	{
-		$withheld = new Withheld();
+		// What this callback changes is its own work, and must not be left out because of an earlier form.
+		$this->judgeForms();
+		$own = $this->ofRunning[] = new Rejections();
 		try {
-			$this->withhold($managers, $withheld);
+			return $work();
+		} finally {
+			array_pop($this->ofRunning);
+			$this->ofEnded->absorb($own);
+		}
+	}
+
+	/**
+	 * @param array<EntityManagerInterface> $managers
+	 * @param bool $hasWritten whether the callback has sent a write, by SQL or by a flush
+	 */
+	public function flush(array $managers, bool $hasWritten): void
+	{
+		$this->judgeForms();
+		$this->settleDoubts(keep: 0);
+		$withheld = new Withheld();
+		$validated = new Withheld();
+		try {
+			$this->ofForms->withhold($managers, $withheld);
+			$this->ofEnded->withhold($managers, $withheld);
+			foreach ($this->ofRunning as $rejections) {
+				$rejections->withhold($managers, $validated);
+			}
+			// A callback that writes anything else may only have wanted a warning, and half of its work would be lost.
+			if ($validated->names !== [] && ($hasWritten || Unflushed::changesOfApplication($managers) !== [])) {
+				$validated->restore();
+				$validated = new Withheld();
+				array_map(static fn (Rejections $one) => $one->clear(), $this->ofRunning);
+			}
 			foreach ($managers as $manager) {
 				$manager->flush();
 			}
 		} finally {
+			$validated->restore();
 			$withheld->restore();
 		}
-		if ($withheld->names !== []) {
+		$names = array_keys($withheld->names + $validated->names);
+		if ($names !== []) {
 			$this->databases->logger?->notice(
 				'These changes were not saved, because their form or entity is invalid: {changes}. To save them all '
 					. 'the same, call flush() yourself.',
-				['changes' => implode(', ', array_keys($withheld->names))],
+				['changes' => implode(', ', $names)],
 			);
 		}
 	}
 
-	/** @param array<EntityManagerInterface> $managers */
-	private function withhold(array $managers, Withheld $withheld): void
+	private function settleDoubts(int $keep): void
+	{
+		$due = array_splice($this->doubtful, 0, max(0, count($this->doubtful) - $keep));
+		foreach ($due as [$edit, $isStillInvalid, $rejections]) {
+			if ($isStillInvalid()) {
+				$rejections->add($edit);
+			}
+		}
+	}
+
+	private function judgeForms(): void
 	{
 		$forms = [];
 		foreach ($this->forms as $form => $_) {
 			$forms[] = $form;
 		}
 		array_map($this->judge(...), $forms);
-		$this->settleDoubts(keep: 0);
-		$this->edits = array_filter($this->edits, self::isManaged(...));
-		foreach (array_merge(...$this->edits) as $edit) {
-			if (in_array($edit->manager, $managers, true)) {
-				$edit->withhold($withheld);
-			}
-		}
-		foreach (count($this->new) > 0 ? $managers : [] as $manager) {
-			(new NewEntities($manager, $this->new))->withhold($withheld);
-		}
-	}
-
-	private function settleDoubts(int $keep): void
-	{
-		foreach (array_splice($this->doubtful, 0, max(0, count($this->doubtful) - $keep)) as [$edit, $isStillInvalid]) {
-			if ($isStillInvalid()) {
-				$this->reject($edit);
-			}
-		}
+		$this->ofForms->extendToWholeEntities($this->databases->managers);
 	}
 
 	/** @param FormInterface<mixed>|null $form */
@@ -128,42 +160,12 @@ final class RejectedValues
 		}
 		if (!$form->isValid()) {
 			unset($this->forms[$form]);
-			$this->reject($edit);
+			$this->ofForms->add($edit);
 		} elseif (!$edit->isAccepted) {
-			$this->accept($edit);
-		}
-	}
-
-	private function accept(Edit $edit): void
-	{
-		$edit->isAccepted = true;
-		foreach ($edit->submitted as $id => $properties) {
-			foreach ($this->edits[$id] ?? [] as $earlier) {
-				array_map($earlier->accept(...), $properties);
+			$edit->isAccepted = true;
+			foreach ([$this->ofForms, $this->ofEnded, ...$this->ofRunning] as $rejections) {
+				$rejections->accept($edit);
 			}
 		}
-		foreach ($edit->new as $object) {
-			unset($this->new[$object]);
-		}
-	}
-
-	private function reject(Edit $edit): void
-	{
-		// Let go of what clear() has detached, because an import may never take a lock.
-		while (($oldest = array_key_first($this->edits)) !== null && !self::isManaged($this->edits[$oldest])) {
-			unset($this->edits[$oldest]);
-		}
-		foreach ($edit->entities as $id => $one) {
-			$this->edits[$id] = [$one, ...$this->edits[$id] ?? []];
-		}
-		foreach ($edit->new as $object) {
-			$this->new[$object] = true;
-		}
-	}
-
-	/** @param non-empty-list<EntityEdit> $edits those of one entity */
-	private static function isManaged(array $edits): bool
-	{
-		return $edits[0]->manager->contains($edits[0]->entity);
 	}
 }

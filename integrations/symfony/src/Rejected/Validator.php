@@ -113,6 +113,7 @@ final class Validator implements ValidatorInterface
 			}
 		}
 		$changes = $edit->finish();
+		$edit->addMovedMembers();
 		foreach ($blamed as [$id, $property]) {
 			$changed = array_map(EntityEdit::propertyOf(...), $changes[$id] ?? []);
 			if ($property === null ? $changed !== [] : in_array($property, $changed, true)) {

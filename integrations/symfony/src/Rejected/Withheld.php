@@ -30,6 +30,11 @@ final class Withheld
 		$this->restorers[] = $restore;
 	}
 
+	public function isEmpty(): bool
+	{
+		return $this->restorers === [];
+	}
+
 	public function restore(): void
 	{
 		while (($restore = array_pop($this->restorers)) !== null) {

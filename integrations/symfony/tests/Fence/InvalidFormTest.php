@@ -20,7 +20,7 @@ use Symfony\Component\Form\FormInterface;
 use Symfony\Component\HttpFoundation\Request;
 use WeakReference;
 
-/** run() and once() save everything but what an invalid form has written. */
+/** run() and once() leave out the entities that an invalid form has written, and save the others. */
 #[Group('fence')]
 final class InvalidFormTest extends EditingTestCase
 {
@@ -59,10 +59,11 @@ final class InvalidFormTest extends EditingTestCase
 	}
 
 	#[DataProvider('inputs')]
-	public function testOnlyTheCallbacksOwnChangesAreSavedAndADraftNeedsAFlush(array $input, array $stored): void
+	public function testALaterCallbacksChangesAreSavedAndADraftNeedsAFlush(array $input, array $stored): void
 	{
 		$this->start();
 		$this->fenced(fn () => [$this->post()->attempts++, $this->submit($input + self::INVALID)]);
+		$this->assertStored();
 		$this->fenced(fn () => [$this->post()->attempts++, $this->author()->visits++]);
 		$this->assertStored(['attempts' => [2], 'visits' => [1, 0]]);
 
@@ -107,6 +108,59 @@ final class InvalidFormTest extends EditingTestCase
 		$this->assertStored();
 	}
 
+	#[DataProvider('inputs')]
+	public function testWhatTheActionDerivesIsLeftOutTooButNotAnotherEntity(array $input, array $stored): void
+	{
+		$this->start();
+		$this->fenced(function () use ($input): void {
+			$form = $this->submit($input);
+			$this->post()->attempts = 7;
+			$form->addError(new FormError('Over the limit'));
+			$this->app->entities->find(Author::class, 2)->visits++;
+		});
+		$this->assertStored(['visits' => [0, 1]]);
+		$this->app->entities->flush();
+		$this->assertStored($stored + ['attempts' => [7], 'visits' => [0, 1]]);
+	}
+
+	public function testTheRootIsLeftOutIfTheFormHasOnlyChangedAMember(): void
+	{
+		$this->start();
+		$this->submit(['comments' => [['text' => 'too long'], ['text' => 'b']]]);
+		$this->post()->attempts = 7;
+		$this->post()->removeComment($this->post()->comments[1]);
+		$this->assertTrue($this->step());
+		$this->assertStored();
+	}
+
+	public function testADerivedValueIsSavedOnceALaterFormIsValid(): void
+	{
+		$this->start();
+		foreach (['too long', 'new'] as $title) {
+			$this->fenced(fn () => [$this->submit(['title' => $title]), $this->post()->attempts = 7]);
+		}
+		$this->assertStored(['title' => ['new'], 'attempts' => [7]]);
+	}
+
+	#[TestWith(['a form that writes nothing'])]
+	#[TestWith(['refresh'])]
+	#[TestWith(['an inner call'])]
+	public function testTheWaysToCountAnAttemptInTheBoundEntity(string $way): void
+	{
+		$this->start();
+		$this->fenced(function () use ($way): void {
+			$this->submit(['title' => $way === 'a form that writes nothing' ? 'old' : 'new'])
+				->addError(new FormError('Wrong PIN'));
+			$count = fn () => $this->post()->attempts++;
+			match ($way) {
+				'refresh' => [$this->app->entities->refresh($this->post()), $count()],
+				'an inner call' => $this->step($count),
+				default => $count(),
+			};
+		});
+		$this->assertStored(['attempts' => [1]]);
+	}
+
 	#[TestWith(['cascade'])]
 	#[TestWith(['persist'])]
 	public function testANewEntityIsNotInserted(string $way): void
@@ -118,14 +172,29 @@ final class InvalidFormTest extends EditingTestCase
 				$this->app->entities->persist($comment);
 			}
 			$this->submit(['text' => 'too long'], $comment);
-			$this->post()->addComment(new Comment('own'));
+			$this->post()->attempts = count($this->post()->comments);
 		});
+		$this->assertStored();
+		$this->fenced(fn () => $this->post()->addComment(new Comment('own')));
 		$this->assertStored(['comments' => ['a', 'b', 'own']]);
 		$this->app->entities->flush();
-		$this->assertStored(['comments' => ['a', 'b', 'own', 'too long']]);
+		$this->assertStored(['comments' => ['a', 'b', 'own', 'too long'], 'attempts' => [3]]);
 	}
 
-	public function testNorIsOneThatRefersToIt(): void
+	public function testEachRejectedMemberKeepsItsOwnerOut(): void
+	{
+		$this->start();
+		foreach ([3, 4] as $count) {
+			$this->fenced(function () use ($count): void {
+				$this->post()->addComment($comment = new Comment());
+				$this->submit(['text' => 'too long'], $comment);
+				$this->post()->attempts = $count;
+			});
+		}
+		$this->assertStored();
+	}
+
+	public function testANewEntityThatRefersToARejectedOneIsNotInserted(): void
 	{
 		$this->start();
 		$this->fenced(function (): void {
@@ -169,12 +238,67 @@ final class InvalidFormTest extends EditingTestCase
 			$post->labels->clear();
 			$post->labels->add($this->app->entities->find(Label::class, 2));
 			$validate($post);
-			$post->attempts++;
 			$this->app->entities->persist($comment = new Comment('too long'));
 			$validate($comment);
 		});
-		$this->assertStored(['attempts' => [1]]);
+		$this->assertStored();
+		$this->fenced(fn () => $this->author()->visits++);
+		$this->assertStored(['visits' => [1, 0]]);
 		$this->assertSame([2], $this->app->column('SELECT COUNT(*) FROM edit_comments'));
+	}
+
+	/** @return iterable<string, array{string, string, array<string, list<mixed>>}> */
+	public static function otherWrites(): iterable
+	{
+		foreach (['run', 'once', 'once in run'] as $call) {
+			yield "$call, nothing" => [$call, 'nothing', ['title' => ['old']]];
+			yield "$call, persist" => [$call, 'persist', ['comments' => ['a', 'b', 'paid']]];
+			yield "$call, a later change" => [$call, 'a later change', ['attempts' => [1]]];
+			foreach (['another entity', 'SQL', 'flush', 'an inner call', 'SQL after an inner call'] as $write) {
+				yield "$call, $write" => [$call, $write, ['visits' => [1, 0]]];
+			}
+		}
+	}
+
+	#[DataProvider('otherWrites')]
+	public function testACallbackThatWritesAnythingElseIsSavedWhole(string $call, string $write, array $stored): void
+	{
+		$this->start();
+		$work = function () use ($write): void {
+			if ($write === 'flush') {
+				$this->author()->visits++;
+				$this->app->entities->flush();
+			}
+			$this->post()->title = 'too long';
+			$this->assertCount(1, $this->app->service('validator')->validate($this->post()));
+			$sql = fn () => $this->app->db->executeStatement('UPDATE edit_authors SET visits = 1 WHERE id = 1');
+			match ($write) {
+				'persist' => $this->post()->addComment(new Comment('paid')),
+				'a later change' => $this->post()->attempts++,
+				'another entity' => $this->author()->visits++,
+				'SQL' => $sql(),
+				'an inner call' => $this->step($sql, 'inner'),
+				'SQL after an inner call' => [$this->step(id: 'inner'), $sql()],
+				default => null,
+			};
+		};
+		match ($call) {
+			'run' => $this->fenced($work),
+			'once' => $this->step($work),
+			'once in run' => $this->fenced(static fn ($lock) => $lock->once('id', $work)),
+		};
+		$this->assertStored($stored + ['title' => ['too long']]);
+	}
+
+	public function testAMemberThatLeavesAnInvalidEntityIsNoOtherWrite(): void
+	{
+		$this->start();
+		$this->fenced(function (): void {
+			$this->post()->title = 'too long';
+			$this->post()->removeComment($this->post()->comments[0]);
+			$this->assertCount(1, $this->app->service('validator')->validate($this->post()));
+		});
+		$this->assertStored();
 	}
 
 	#[TestWith(['another group', 'new'])]
