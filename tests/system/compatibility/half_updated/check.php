@@ -25,7 +25,7 @@ foreach (['extension' => $old, 'polyfill' => $old->onPolyfill()] as $part => $lo
 
 			$seen = $call($current->withLocksOf($locks), 'work');
 			same([0, 2], [$seen['started'], $seen['queued']], "$what: no job starts, and both stay queued");
-			$isClear = preg_match("/redislock 2 need its $part .* has 1\\./", $seen['errors'][0] ?? '') === 1;
+			$isClear = preg_match("/redislock 2 need its $part .* has $old->name/", $seen['errors'][0] ?? '') === 1;
 			check(count($seen['errors']) === 1 && $isClear, "$what: one clear error", errors: $seen['errors']);
 
 			same(['started' => 2, 'queued' => 0, 'errors' => []], $call($current, 'work'), "$what: after the update");
