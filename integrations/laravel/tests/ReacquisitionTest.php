@@ -111,9 +111,22 @@ final class ReacquisitionTest extends RunTestCase
 		$this->assertThrows($fail($this->overtake(...)), LostException::class);
 	}
 
-	public function testASuccessorThatRedisHasForgottenStillStopsTheWork(): void
+	#[TestWith(['mysql'])]
+	public function testTheSearchForARivalKeepsTheResultsOfTheLastStatement(string $kind): void
 	{
-		$this->useDatabase('sqlite');
+		$this->useDatabase($kind);
+		$this->assertSame([2, 1], self::fenced(function (): array {
+			DB::select('SELECT SQL_CALC_FOUND_ROWS id FROM counters LIMIT 1');
+			$this->lose();
+			return [DB::scalar('SELECT FOUND_ROWS()'), self::add()];
+		}));
+	}
+
+	#[TestWith(['mysql'])]
+	#[TestWith(['sqlite'])]
+	public function testASuccessorThatRedisHasForgottenStillStopsTheWork(string $kind): void
+	{
+		$this->useDatabase($kind);
 		$work = function (): void {
 			Counter::find(1);
 			$this->overtake();

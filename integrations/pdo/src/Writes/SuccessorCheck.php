@@ -18,6 +18,7 @@ use RedisLock\Pdo\Table\LockRow;
  * only stops that job before its next outside effect. Its commits are checked either way, so a failure counts as "no".
  *
  * It never reads inside the job's transaction, where it would see an old snapshot, or take the snapshot too early.
+ * On MySQL it never uses the job's session, because a query would replace its FOUND_ROWS() and its last insert ID.
  *
  * @internal
  */
@@ -45,27 +46,30 @@ final class SuccessorCheck
 		if ($this->claim->refusal !== null) {
 			return true;
 		}
-		if (!$mayConnect) {
-			$this->sessions = [];
-		}
 		foreach ($this->connections as $name) {
-			$largest = $this->askIdleSession($name) ?? ($mayConnect ? $this->askOwnSession($name) : 0);
-			if ($largest > $this->claim->fence) {
+			if ($this->ask($name, $mayConnect) > $this->claim->fence) {
 				return true;
 			}
 		}
 		return false;
 	}
 
-	private function askIdleSession(string $name): ?int
+	private function ask(string $name, bool $mayConnect): int
 	{
 		try {
 			$raw = FencedConnection::idleSession($name, $this->claim);
-			return $raw === null ? null : $this->largest($raw->pdo(), $raw->table);
+			if ($raw?->driver === 'mysql') {
+				return $this->askOwnSession($name);
+			}
+			$largest = $raw === null ? null : $this->largest($raw->pdo(), $raw->table);
 		} catch (PDOException) {
 			// The session is lost, or has an unread result.
-			return null;
+			$largest = null;
 		}
+		if (!$mayConnect) {
+			unset($this->sessions[$name]);
+		}
+		return $largest ?? ($mayConnect ? $this->askOwnSession($name) : 0);
 	}
 
 	private function askOwnSession(string $name): int
