@@ -178,7 +178,8 @@ final class OnceTransaction
 
 	private function flush(Connection $db): void
 	{
-		$this->rejected->flush($this->databases->managersOf($db), OnceCall::haveCallbacksWritten() ?? false);
+		// The ID is a write too, and must not stand for work of which a part was left out.
+		$this->rejected->flush($this->databases->managersOf($db), hasWritten: true);
 	}
 
 	private function undo(Connection $db, OnceCall $call, int $level): void

@@ -251,7 +251,8 @@ final class InvalidFormTest extends EditingTestCase
 	public static function otherWrites(): iterable
 	{
 		foreach (['run', 'once', 'once in run'] as $call) {
-			yield "$call, nothing" => [$call, 'nothing', ['title' => ['old']]];
+			// once() always writes its ID.
+			yield "$call, nothing" => [$call, 'nothing', $call === 'run' ? ['title' => ['old']] : []];
 			yield "$call, persist" => [$call, 'persist', ['comments' => ['a', 'b', 'paid']]];
 			yield "$call, a later change" => [$call, 'a later change', ['attempts' => [1]]];
 			foreach (['another entity', 'SQL', 'flush', 'an inner call', 'SQL after an inner call'] as $write) {
