@@ -219,8 +219,8 @@ final class Statement
 	}
 
 	/**
-	 * Whether a transaction of ours can contain it. PostgreSQL runs any script in one transaction, even with DDL, unless
-	 * the script begins or ends one. END may also close the body of a function.
+	 * Whether a transaction of ours can contain it. PostgreSQL runs any script in one transaction, even with DDL,
+	 * unless the script begins or ends one. END may also close the body of a function.
 	 */
 	public function isAtomicWrite(): bool
 	{

@@ -70,7 +70,9 @@ final class Script
 		if ($script->kind === StatementKind::Write) {
 			return $script->needsCheckFirst();
 		}
-		return $script->hindersCheck() || $script->matches('~^(?!' . self::SPARES_TABLE . ')~x') || $this->mayUseTable();
+		return $script->hindersCheck()
+			|| $script->matches('~^(?!' . self::SPARES_TABLE . ')~x')
+			|| $this->mayUseTable();
 	}
 
 	/** Returns the offset of the COMMIT before which the check belongs, or null if the check has no safe place. */
