@@ -24,8 +24,10 @@ final class GlanceTest extends TestCase
 		$this->assertTrue(Glance::mayChangeSchema($sql));
 	}
 
-	public function testAnOrdinaryWriteChangesNoSchema(): void
+	#[TestWith(['update "users" set "paused" = ?'])]
+	#[TestWith(['select "cause", "preset" from "resets"'])]
+	public function testAnOrdinaryStatementChangesNoSchema(string $sql): void
 	{
-		$this->assertFalse(Glance::mayChangeSchema('update "users" set "paused" = ?'));
+		$this->assertFalse(Glance::mayChangeSchema($sql));
 	}
 }
