@@ -6,7 +6,6 @@ namespace RedisLock\Laravel\Locking;
 
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Queue\WorkerOptions;
-use RedisLock\Laravel\Support\Environment;
 use Throwable;
 
 /**
@@ -24,12 +23,6 @@ final class FollowUps
 	private array $jobs = [];
 
 	private bool $isRunning = false;
-
-	/** Only in a test does "sync" stand in for a real queue. Elsewhere, the caller may rely on the job's outcome. */
-	public static function ofTest(): ?self
-	{
-		return Environment::isTest() ? app(self::class) : null;
-	}
 
 	public function afterAcquire(Terms $terms): void
 	{

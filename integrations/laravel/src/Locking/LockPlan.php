@@ -31,6 +31,8 @@ final class LockPlan
 
 	private readonly bool $renews;
 
+	private ?float $renewal = null;
+
 	/** @param array<mixed> $settings config('redislock') */
 	public function __construct(
 		private readonly Work $work,
@@ -77,6 +79,11 @@ final class LockPlan
 
 	/** For how many seconds the work may keep its lock. */
 	public function renewal(): float
+	{
+		return $this->renewal ??= $this->findRenewal();
+	}
+
+	private function findRenewal(): float
 	{
 		if (!$this->limit->isOpen) {
 			return $this->limit->renewal($this->lease);

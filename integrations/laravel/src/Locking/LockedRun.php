@@ -60,6 +60,8 @@ final class LockedRun
 
 	private readonly float $grace;
 
+	private readonly bool $isTest;
+
 	/** @var list<string> */
 	private readonly array $connections;
 
@@ -86,7 +88,9 @@ final class LockedRun
 		$this->wait = $terms->wait ?? (float) Settings::seconds('fenced.wait', $settings);
 		$this->grace = $terms->grace ?? (float) Settings::seconds('fenced.grace', $settings);
 		$this->connections = $terms->fencedConnections();
-		$this->followUps = FollowUps::ofTest();
+		$this->isTest = Environment::isTest();
+		// Only in a test does "sync" stand in for a real queue. Elsewhere, the caller may rely on the job's outcome.
+		$this->followUps = $this->isTest ? app(FollowUps::class) : null;
 		WorkReports::check($work, $terms, $settings);
 		// Work that has lost its lock must not wait for the lock of the work that it starts.
 		Checkpoints::reach();
@@ -163,7 +167,7 @@ final class LockedRun
 	public function requireTable(): void
 	{
 		// A test may have no database at all.
-		if ($this->connections !== [] && !Environment::isTest()) {
+		if ($this->connections !== [] && !$this->isTest) {
 			$name = (string) (Config::getFacadeRoot()->get('database')['default'] ?? '');
 			if (in_array($name, $this->connections, true)) {
 				TableAccess::require($name, $this->terms->fencesByDefault());

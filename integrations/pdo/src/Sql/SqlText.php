@@ -36,9 +36,12 @@ final class SqlText
 		(?(DEFINE) (?<for> for (?![\w$\x80-\xff]) ) (?<parentheses> \( (?: [^()]++ | (?&parentheses) )*+ \) ) ) ~x
 		REGEX;
 
-	/** What a query builder writes into the text, and so changes from one query to the next. */
+	/**
+	 * What a query builder writes into the text, and so changes from one query to the next. The "limit 1" of first()
+	 * stays, so that such a query is found in Statement's cache as it is.
+	 */
 	private const LISTS = '(?<=[ ]) (?i: in [ ] \( \K [\d?] [\d?, ]*+ (?=\))'
-		. ' | (?:limit|offset) [ ] \K \d++ (?![^ )]) )';
+		. ' | (?: limit (?![ ]1\b) | offset ) [ ] \K \d++ (?![^ )]) )';
 
 	/** A longer text is not worth a copy. */
 	private const BYTES_TO_SHORTEN = 1 << 20;

@@ -453,15 +453,17 @@ final class FenceTable
 	 */
 	private function sendChecks(array $claims, array $then, bool $mayHaveOtherRole, bool $counts = true): void
 	{
+		if (!$this->dialect::SURVIVES_ASSERTION) {
+			// On PostgreSQL, a failed short form would lose the transaction, and no commit is counted.
+			$checks = $mayHaveOtherRole ? $this->checksWithRights($claims) : $this->checks($claims, short: false);
+			$this->raw->send([...$checks, ...$then]);
+			return;
+		}
 		$send = function (bool $short, bool $again) use ($claims, $then, $mayHaveOtherRole, $counts): void {
 			$checks = $mayHaveOtherRole ? $this->checksWithRights($claims, $short) : $this->checks($claims, $short);
 			$this->sendCounted($counts && !$again ? $claims : [], [...$checks, ...$then]);
 		};
-		if ($this->dialect::SURVIVES_ASSERTION) {
-			$this->tryShortForm($claims, $send);
-		} else {
-			$send(false, false);
-		}
+		$this->tryShortForm($claims, $send);
 	}
 
 	/**
@@ -671,8 +673,8 @@ final class FenceTable
 		$statements = [];
 		foreach (Claim::sorted($claims) as $claim) {
 			$this->checks[$claim] ??= [];
-			$this->checks[$claim][(int) $short] ??= $this->checksOf($claim, $short);
-			$statements = [...$statements, ...$this->checks[$claim][(int) $short]];
+			$checks = $this->checks[$claim][(int) $short] ??= $this->checksOf($claim, $short);
+			$statements = [...$statements, ...$checks];
 		}
 		return $statements;
 	}

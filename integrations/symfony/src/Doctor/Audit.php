@@ -87,12 +87,13 @@ final class Audit
 	/** The bundle's services get the client through this method, when they are about to take a lock. */
 	public function client(): object
 	{
+		if ($this->hasCheckedClient) {
+			return ($this->client)();
+		}
 		Capabilities::checkVersion();
 		$client = ($this->client)();
-		if (!$this->hasCheckedClient) {
-			$this->hasCheckedClient = true;
-			$this->log(self::collect([fn (): array => $this->ofClient(false), $this->config->ofDsnOptions(...)]));
-		}
+		$this->hasCheckedClient = true;
+		$this->log(self::collect([fn (): array => $this->ofClient(false), $this->config->ofDsnOptions(...)]));
 		return $client;
 	}
 
