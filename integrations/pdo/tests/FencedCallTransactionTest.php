@@ -135,7 +135,10 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 				$other->reap_async_query();
 				$other->rollback();
 			}
-			$this->add(50);
+			// Only an XA transaction outlasts a deadlock. On MySQL, this write would commit by itself.
+			if (isset(self::serversThatRefuseCommits()['mysql'])) {
+				$this->add(50);
+			}
 		};
 		$class = $isSwallowed ? NotInTransactionException::class : PDOException::class;
 		$this->assertThrows($class, $isSwallowed ? '' : 'Deadlock', fn () => $this->fenced->run('a', $work));

@@ -13,7 +13,7 @@ use Illuminate\Support\Facades\Queue;
 use Symfony\Component\Console\Input\ArgvInput;
 
 $loader = require __DIR__ . '/vendor/autoload.php';
-foreach (getenv('TEST_RELEASE') ? ['Laravel', 'Worker', 'Pdo'] : [] as $package) {
+foreach (getenv('TEST_RELEASE') ? ['Laravel', 'Common', 'Pdo'] : [] as $package) {
 	$folder = getenv('TEST_RELEASE') . '/integrations/' . strtolower($package);
 	$loader->setPsr4("RedisLock\\$package\\", "$folder/src");
 }

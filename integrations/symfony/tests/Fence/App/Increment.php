@@ -13,7 +13,6 @@ final class Increment
 
 	public function is(string $word): bool
 	{
-		// Workers of the last release have no fenceWrites, and check the fence themselves.
-		return in_array($word, explode(' ', getenv('TEST_RELEASE') ? 'race FenceGuard' : $this->form), true);
+		return in_array($word, explode(' ', $this->form), true);
 	}
 }

@@ -17,7 +17,7 @@ use Symfony\Component\Messenger\Worker;
 
 // A worker for integrations/pdo/tests/Faults: with arguments it is bin/console, and without them it serves a Sweep.
 $loader = require getenv('AUTOLOAD');
-foreach (getenv('TEST_RELEASE') ? ['Symfony', 'Worker', 'Pdo'] : [] as $package) {
+foreach (getenv('TEST_RELEASE') ? ['Symfony', 'Common', 'Pdo'] : [] as $package) {
 	$folder = getenv('TEST_RELEASE') . '/integrations/' . strtolower($package);
 	$loader->setPsr4("RedisLock\\$package\\", "$folder/src");
 }

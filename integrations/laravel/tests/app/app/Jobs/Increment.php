@@ -58,8 +58,6 @@ class Increment implements ShouldQueue
 
 	private function is(string $word): bool
 	{
-		// Workers of the last release have no fenceWrites().
-		$form = getenv('TEST_RELEASE') ? 'race fencedTransaction' : $this->form;
-		return in_array($word, explode(' ', $form), true);
+		return in_array($word, explode(' ', $this->form), true);
 	}
 }
