@@ -43,7 +43,8 @@ function faults(Shop $shop, bool $hasRivals, int $payments): array
 		static fn () => [$empty(), outlast(TTL), $answer(), outlast(TTL), $master->boot()],
 		// Redis returns with the locks of earlier jobs.
 		static function () use ($shop, $master, $answer): void {
-			$master->connect()->must('SAVE');
+			// SAVE fails while the master still writes a snapshot for its replica.
+			wait_until(static fn (): bool => $master->connect()->command('SAVE') === 'OK', 'a snapshot is saved');
 			$answer();
 			$shop->waitingWorker();
 			$master->restart();

@@ -36,7 +36,7 @@ final class Connection extends PDO
 	{
 		// The guard sends these often, to ask SQLite for its state. Stops there would only repeat other schedules.
 		// A stop at a rollback would also delay the report of an error until the rival that caused it has ended.
-		$isRollback = preg_match('/^XA (END|ROLLBACK) \S+$/D', $statement) === 1;
+		$isRollback = preg_match('/^(XA (END|ROLLBACK) \S+$|ROLLBACK TO |DO 0$)/D', $statement) === 1;
 		if ($isRollback || in_array($statement, ['BEGIN', 'ROLLBACK', MySql::ROLLBACK], true)) {
 			return parent::exec($statement);
 		}
