@@ -75,6 +75,10 @@ final class RunInBusTransactionTest extends FenceTestCase
 	public function testAnEarlierReadOfTheTransactionLosesNoUpdate(string $driver): void
 	{
 		$this->app = $this->shop($driver, self::SETTINGS);
+		// The database's own check would refuse the race first.
+		if ($driver === 'mysql' && $this->app->db->fetchOne("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'")) {
+			$this->app->db->executeStatement('SET innodb_snapshot_isolation = OFF');
+		}
 		$work = new Work(function (): void {
 			$this->app->entities->find(Counter::class, 1);
 			($rival = $this->app->service(Client::class)->lock('a'))->acquire();
