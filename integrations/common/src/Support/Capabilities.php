@@ -27,7 +27,7 @@ final class Capabilities
 	/**
 	 * Composer cannot check this, because a server's extension may differ from the one that Composer saw.
 	 *
-	 * @throws Error if the locks are too old, or of another major version. Symfony's Lock would hide an Exception's text
+	 * @throws Error if the locks are of the wrong version. Symfony's Lock would hide an Exception's message
 	 */
 	public static function checkVersion(): void
 	{
