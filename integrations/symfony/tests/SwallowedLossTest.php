@@ -11,7 +11,7 @@ use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\LostException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
-use RedisLock\Symfony\Checkpoint\DbalMiddleware;
+use RedisLock\Symfony\Dbal\DbalMiddleware;
 use RedisLock\Symfony\Handling\KeptLocks;
 use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;

@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Symfony\Checkpoint\Checkpoints;
-use RedisLock\Symfony\Checkpoint\DbalMiddleware;
+use RedisLock\Symfony\Dbal\DbalMiddleware;
 use RedisLock\Symfony\Handling\FencedWrites;
 use RedisLock\Symfony\Once;
 use RedisLock\Symfony\Writes\Databases;

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Checkpoint;
+namespace RedisLock\Symfony\Dbal;
 
 use Doctrine\DBAL\Driver\API\ExceptionConverter;
 use Doctrine\DBAL\Driver\Exception;

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Checkpoint;
+namespace RedisLock\Symfony\Dbal;
 
 /**
  * The connection for DBAL 3, whose transaction methods return results to the application and to other middlewares.

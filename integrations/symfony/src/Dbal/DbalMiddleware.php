@@ -1,18 +1,19 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Checkpoint;
+namespace RedisLock\Symfony\Dbal;
 
 use Doctrine\DBAL\Driver;
 use Doctrine\DBAL\Driver\API\ExceptionConverter;
 use Doctrine\DBAL\Driver\Connection;
 use Doctrine\DBAL\Driver\Middleware;
 use Doctrine\DBAL\Driver\Middleware\AbstractDriverMiddleware;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Writes\DbalFence;
 use ReflectionMethod;
 
 /**
- * Puts a checkpoint before each query and commit of Doctrine DBAL 3 and 4.
+ * Passes each query and commit of Doctrine DBAL 3 and 4 through a checkpoint and the fence.
  *
  * @internal
  */

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Checkpoint;
+namespace RedisLock\Symfony\Dbal;
 
 use Doctrine\DBAL\Driver\Connection;
 use Doctrine\DBAL\Driver\Middleware\AbstractConnectionMiddleware;
@@ -10,6 +10,8 @@ use Doctrine\DBAL\Driver\Result;
 use Doctrine\DBAL\Driver\Statement;
 use RedisLock\LostException;
 use RedisLock\Pdo\Sql\TransactionSql;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Checkpoint\Transactions;
 use RedisLock\Symfony\Writes\CommitRefusedException;
 use RedisLock\Symfony\Writes\DbalFence;
 use RedisLock\Symfony\Writes\DbalPrimary;

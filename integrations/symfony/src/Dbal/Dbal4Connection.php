@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Checkpoint;
+namespace RedisLock\Symfony\Dbal;
 
 /** @internal */
 final class Dbal4Connection extends DbalConnection
