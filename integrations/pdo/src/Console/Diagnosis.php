@@ -12,7 +12,7 @@ use RedisLock\Pdo\Dialect\Dialects;
 use RedisLock\Pdo\Dialect\PostgreSql;
 use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\StaleFenceException;
-use RedisLock\Pdo\Table\FenceTable;
+use RedisLock\Pdo\Table\FenceReader;
 use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Table\IdText;
 use RedisLock\Pdo\Table\Limits;
@@ -63,7 +63,7 @@ final class Diagnosis
 			if ($dialect->hasRowSecurity($pdo, forThisRole: true)) {
 				// Even where the probe passes, a policy may hide the floor, or keep old rows from the clean-up.
 				$what = "row-level security applies to $table, but fencing needs access to all of its rows";
-				$findings[] = $finding('warning', 'row-security', $what, sprintf(FenceTable::ROW_SECURITY, $table));
+				$findings[] = $finding('warning', 'row-security', $what, sprintf(FenceReader::ROW_SECURITY, $table));
 			}
 			self::probe($pdo, $dialect);
 			$results = [

@@ -59,6 +59,14 @@ final class Claim
 		return $this->resource === $older ? [] : [$older];
 	}
 
+	/** @throws StaleFenceException */
+	public function refuseIfBelow(int $largest): void
+	{
+		if ($largest > $this->fence) {
+			throw new StaleFenceException($this->name, $this->fence, $largest);
+		}
+	}
+
 	/**
 	 * @param array<self> $claims
 	 * @return array<self>

@@ -88,7 +88,7 @@ final class FencedTransaction
 	private function boundaries(array $claims): Boundaries
 	{
 		$dialect = $this->raw->dialect;
-		$checks = $this->table->checksOfCommit($claims);
+		$checks = $this->table->checks->ofCommit($claims);
 		return $dialect->refusingCommits($this->raw->pdo(), $this->raw->session())?->with([], $checks)
 			?? $dialect->boundaries($dialect::BEGIN_WRITING)->with($checks, $checks);
 	}
@@ -102,7 +102,7 @@ final class FencedTransaction
 		}
 		return $problem instanceof PDOException && $this->raw->dialect->isRefusedCommit($problem)
 			? new NotInTransactionException(self::REFUSED, 0, $problem)
-			: $this->table->refusalOr($problem, $claims, stored: $claims);
+			: $this->table->reader->refusalOr($problem, $claims, stored: $claims);
 	}
 
 	/** Without autocommit, MySQL begins a transaction for the read that explains a rejection. */

@@ -64,8 +64,6 @@ final class LockRow
 		if ($fence <= $claim->fence || !$isOfOtherTenant) {
 			return $fence;
 		}
-		$read = fn (string $resource): int =>
-			(int) (Sql::rows($pdo, $this->dialect->selectChecks($resource, $lock))[0][0] ?? 0);
-		return max([0, ...array_map($read, TenantTag::ownRows($claim->resource, $claim->tag))]);
+		return $this->dialect->largest($pdo, TenantTag::ownRows($claim->resource, $claim->tag), $lock);
 	}
 }

@@ -109,9 +109,7 @@ final class SuccessorCheck
 	private function largest(PDO $pdo, string $table): int
 	{
 		$dialect = Dialects::of($pdo, Sql::validTable($table));
-		$read = static fn (string $resource): int =>
-			(int) (Sql::rows($pdo, $dialect->select($resource, lock: false))[0][0] ?? 0);
 		$own = (new LockRow($dialect, $this->claim))->largest($pdo, lock: false);
-		return max([$own, ...array_map($read, $this->claim->olderResources())]);
+		return max($own, $dialect->largest($pdo, $this->claim->olderResources(), lock: false));
 	}
 }

@@ -1,0 +1,123 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use PDOException;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\StaleFenceException;
+use Throwable;
+
+/**
+ * Reads the fence table to find out whether a holder is rejected, and why.
+ *
+ * @internal
+ */
+final class FenceReader
+{
+	public const ROW_SECURITY = 'add a policy for this role alone that gives it access to all rows of %s. '
+		. 'Disabling row-level security would also open that table to every other role that has rights to it';
+
+	private readonly Dialect $dialect;
+
+	public function __construct(private readonly RawConnection $raw)
+	{
+		$this->dialect = $raw->dialect;
+	}
+
+	/**
+	 * @param list<string> $resources
+	 * @param Claim|null $own its row counts too
+	 */
+	public function largest(array $resources, bool $lock, ?Claim $own = null): int
+	{
+		// Use a locking read if there is a replica, because a proxy sends such a read to the primary.
+		$lock = $lock || $this->raw->hasReplica();
+		try {
+			$largest = $own === null ? 0 : (new LockRow($this->dialect, $own))->largest($this->raw->pdo(), $lock);
+			return max($largest, $this->dialect->largest($this->raw->pdo(), $resources, $lock));
+		} catch (PDOException $problem) {
+			throw $this->raw->missingOr($problem);
+		}
+	}
+
+	/** Whether the claim has been committed to this table, and no successor has replaced it. */
+	public function contains(Claim $claim): bool
+	{
+		return $this->largest([], lock: false, own: $claim) === $claim->fence;
+	}
+
+	/**
+	 * Throws unless the table still has the token of each claim.
+	 *
+	 * @param array<Claim> $claims
+	 */
+	public function compare(array $claims, bool $lock): void
+	{
+		try {
+			$this->raw->withRights(function () use ($claims, $lock): void {
+				foreach (Claim::sorted($claims) as $claim) {
+					// Skip the older row, which the claim has already read. If it is absent, MySQL would lock its gap
+					// and hold up other names.
+					$older = $lock && $this->raw->driver === 'mysql' ? [] : $claim->olderResources();
+					$largest = $this->largest($older, $lock, own: $claim);
+					if ($largest !== $claim->fence) {
+						throw $this->refusal($claim, $largest);
+					}
+				}
+			}, isCheck: true);
+		} catch (PDOException $problem) {
+			// With MariaDB's innodb_snapshot_isolation, a successor's claim makes a locking read fail.
+			throw $this->raw->driver === 'mysql' ? $this->refusalOr($problem, $claims, stored: []) : $problem;
+		}
+	}
+
+	/** Whether a check fails with such an error after a successor's claim. */
+	public function mayBeRefusal(Throwable $problem): bool
+	{
+		return $problem instanceof PDOException
+			&& ($this->dialect->isFailedAssertion($problem) || $this->dialect->isConflict($problem));
+	}
+
+	/**
+	 * Returns the rejection that lies behind a database error, or else the error itself. It reads the table, because
+	 * the server's error names neither the row nor its fencing token, and above READ COMMITTED only reports a conflict.
+	 *
+	 * @param array<Claim> $claims
+	 * @param array<Claim> $stored those of them whose fences the table should have
+	 */
+	public function refusalOr(Throwable $problem, array $claims, array $stored): Throwable
+	{
+		if (!$this->mayBeRefusal($problem)) {
+			return $problem;
+		}
+		$hasFailed = $problem instanceof PDOException && $this->dialect->isFailedAssertion($problem);
+		return $this->raw->withRights(function () use ($problem, $claims, $stored, $hasFailed): Throwable {
+			foreach ($claims as $claim) {
+				$largest = $this->largest([...$claim->olderResources(), ''], lock: false, own: $claim);
+				if ($largest > $claim->fence || ($largest < $claim->fence && in_array($claim, $stored, true))) {
+					return $this->refusal($claim, $largest);
+				}
+			}
+			// The role or the setting that hid the row may have ended with the transaction.
+			return $hasFailed && $this->dialect->hasRowSecurity($this->raw->pdo(), forThisRole: false)
+				? $this->hiddenRow()
+				: $problem;
+		}, isCheck: true, mayHaveOtherRole: true);
+	}
+
+	private function refusal(Claim $claim, int $largest): StaleFenceException|CannotFenceException
+	{
+		return $largest < $claim->fence && $this->dialect->hasRowSecurity($this->raw->pdo(), forThisRole: true)
+			? $this->hiddenRow()
+			: new StaleFenceException($claim->name, $claim->fence, $largest);
+	}
+
+	private function hiddenRow(): CannotFenceException
+	{
+		$remedy = sprintf(self::ROW_SECURITY, $this->raw->table);
+		return new CannotFenceException("Row-level security hides the lock's row in {$this->raw->table}: $remedy");
+	}
+}

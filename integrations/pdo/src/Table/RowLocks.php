@@ -1,0 +1,171 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use PDOException;
+use RedisLock\Pdo\Dialect\Dialect;
+use RedisLock\Pdo\Dialect\Seen;
+use RedisLock\Pdo\Dialect\TenantTag;
+use RedisLock\Pdo\NotInTransactionException;
+use RedisLock\Pdo\StaleFenceException;
+
+/**
+ * Claims inside the application's open transaction, which then holds the rows and needs no check. A refusal leaves
+ * that transaction usable.
+ *
+ * @internal
+ */
+final class RowLocks
+{
+	private readonly Dialect $dialect;
+
+	public function __construct(
+		private readonly RawConnection $raw,
+		private readonly FenceReader $reader,
+		private readonly Checks $checks,
+	) {
+		$this->dialect = $raw->dialect;
+	}
+
+	/**
+	 * Records the tokens, and reads the floor, at once.
+	 *
+	 * @param array<Claim> $claims
+	 */
+	public function claim(array $claims): void
+	{
+		foreach (Claim::sorted($claims) as $claim) {
+			try {
+				$raise = $claim->tag === TenantTag::NONE ? null : fn (): Seen => $this->raiseTagged($claim);
+				RowCheck::run($this->raw->pdo(), $this->dialect, $claim->resource, $claim->fence, $raise);
+				$largest = $this->reader->largest($claim->olderResources(), lock: true);
+				if ($this->raw->driver === 'pgsql' && $claim->olderResources() !== []) {
+					// A clean-up may have deleted the older row since RowCheck read the floor. A plain read is enough,
+					// because locking that row has failed if it was deleted after the snapshot.
+					$largest = max($largest, $this->dialect->row($this->raw->pdo(), '')[0] ?? 0);
+				}
+			} catch (StaleFenceException $stale) {
+				$largest = $stale->largest;
+			} catch (PDOException $problem) {
+				throw $this->raw->missingOr($problem);
+			}
+			$claim->refuseIfBelow($largest);
+		}
+	}
+
+	/**
+	 * As claim(), for a transaction that calls record() and checkFloor() before it commits.
+	 *
+	 * MySQL cannot read the floor or an older row here: a plain read would make the transaction's snapshot, and a
+	 * locking read of an absent row would lock its gap, and so block the first claims of other names. It
+	 * also only locks a row that exists, because our own write would hide the snapshot's version from missesCommits().
+	 *
+	 * @param array<Claim> $claims
+	 * @return array{array<int, Claim>, list<Claim>} those that need checkFloor(), by object id, and those for record()
+	 */
+	public function claimDeferringFloor(array $claims): array
+	{
+		[$floorUnread, $unrecorded] = [[], []];
+		foreach (Claim::sorted($claims) as $claim) {
+			if ($this->raw->driver !== 'mysql') {
+				$this->raw->withRights(fn () => $this->claim([$claim]));
+				continue;
+			}
+			[$isRecorded, $mayBeNew] = $this->lockOnMySql($claim);
+			if (!$isRecorded) {
+				$unrecorded[] = $claim;
+			}
+			if (!$mayBeNew && $claim->olderResources() === []) {
+				continue;
+			}
+			// Read the floor now if the token is old enough to be below it, so that the job learns of a rejection at
+			// once. The clock only decides when the floor is read, and never the result.
+			if ($claim->fence < (time() - Limits::MIN_KEEP) * 1e6) {
+				$this->checkFloorNow($claim, $mayBeNew);
+			} else {
+				$floorUnread[spl_object_id($claim)] = $claim;
+			}
+		}
+		return [$floorUnread, $unrecorded];
+	}
+
+	/** @param array<Claim> $claims results of claimDeferringFloor() */
+	public function record(array $claims): void
+	{
+		// A transaction can have thousands, and a message has a limited size.
+		foreach (array_chunk(Claim::sorted($claims), 100) as $some) {
+			$records = array_map(fn (Claim $claim): array => $this->row($claim)->record(), $some);
+			$this->raw->send([...array_merge(...$records), ...$this->checks->touches($some)]);
+		}
+	}
+
+	/** @param array<Claim> $claims results of claimDeferringFloor() */
+	public function checkFloor(array $claims): void
+	{
+		foreach ($claims as $claim) {
+			$claim->refuseIfBelow($this->reader->largest(['', ...$claim->olderResources()], lock: true));
+		}
+	}
+
+	/**
+	 * Whether another holder has claimed or committed since MySQL's open transaction took its snapshot. If it has none
+	 * yet, this takes it. Call it between claimDeferringFloor() and record().
+	 */
+	public function missesCommits(Claim $claim): bool
+	{
+		$seen = $this->row($claim)->read($this->raw->pdo(), lock: false);
+		return $seen[0] !== $claim->fence && $seen !== $this->row($claim)->read($this->raw->pdo(), lock: true);
+	}
+
+	private function raiseTagged(Claim $claim): Seen
+	{
+		$row = $this->row($claim);
+		$this->raw->send([...$row->record(), ...$this->checks->touches([$claim])]);
+		$stored = $this->dialect->readLocked($this->raw->pdo(), $claim->resource);
+		// Each claim but the first counts in the row. So does every one in a cluster.
+		$mayBeNew = $stored === [$claim->fence, $claim->tag] || $this->raw->session()->isCluster;
+		return new Seen($row->largest($this->raw->pdo(), lock: true, row: $stored), $mayBeNew);
+	}
+
+	private function checkFloorNow(Claim $claim, bool $mayBeNew): void
+	{
+		$largest = $this->reader->largest([...($mayBeNew ? [''] : []), ...$claim->olderResources()], lock: true);
+		if ($largest > $claim->fence) {
+			// A caller that ignores the exception must not leave a new row that knows less than the floor.
+			$this->raw->send([$this->dialect->upsert($claim->resource, $largest)]);
+		}
+		$claim->refuseIfBelow($largest);
+	}
+
+	/**
+	 * Unlike FenceGuard, it leaves LAST_INSERT_ID() as it is.
+	 *
+	 * @return array{bool, bool} whether the row has the claim's token, and whether it may be new
+	 */
+	private function lockOnMySql(Claim $claim): array
+	{
+		try {
+			$checks = $claim->tag === TenantTag::NONE ? 1 : $claim->tag;
+			$rows = $this->raw->send([$this->dialect->lockOrInsert($claim->resource, $claim->fence, $checks)]);
+			$stored = $this->row($claim)->read($this->raw->pdo(), lock: true);
+			$largest = $this->row($claim)->largest($this->raw->pdo(), lock: true, row: $stored);
+		} catch (PDOException $problem) {
+			throw $this->raw->missingOr($problem);
+		}
+		$claim->refuseIfBelow($largest);
+		if (!$this->raw->pdo()->inTransaction()) {
+			throw new NotInTransactionException(
+				'The database ended the transaction before the fencing token was recorded, '
+					. 'because of a deadlock or a statement that commits implicitly',
+			);
+		}
+		return [$stored[0] === $claim->fence, $stored[0] === $claim->fence && $rows === 1];
+	}
+
+	private function row(Claim $claim): LockRow
+	{
+		return new LockRow($this->dialect, $claim);
+	}
+}
