@@ -36,7 +36,9 @@ final class DefaultFenceTest extends RunTestCase
 		$this->assertCounters(10, 0);
 		$this->runSynchronously($this->addTooLate(...), [(new Fenced('counter:1'))->fenceWrites(false)]);
 		$this->assertCounters(11, 0);
-		$this->assertSame([], ConfigReports::all());
+		$unknown = static fn (string $key): string =>
+			"The setting redislock.$key is ignored, because the package has no such setting";
+		$this->assertSame([$unknown('strict'), $unknown('fence_writes')], array_column(ConfigReports::all(), 'what'));
 	}
 
 	public function testOnlyAGraceThatSomebodyHasChosenInterrupts(): void
