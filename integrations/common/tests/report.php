@@ -8,6 +8,7 @@ use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Report;
 
 require __DIR__ . '/../../../tests/php/include/server.inc';
+require __DIR__ . '/../../pdo/src/Console/Finding.php';
 require __DIR__ . '/../../pdo/src/Table/IdText.php';
 foreach (['Printable', 'Report', 'Uninterrupted'] as $class) {
 	require __DIR__ . "/../src/Support/$class.php";

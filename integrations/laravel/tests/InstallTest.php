@@ -62,6 +62,7 @@ final class InstallTest extends TestCase
 		$this->write(['database/migrations/2020_01_01_000000_unfinished.php' => '<?php exit(9);']);
 		$output = $this->install();
 		$this->assertStringContainsString("Schedule::command('redislock:clean-up')->daily();", $output);
+		$this->assertStringContainsString('Restart any running workers', $output);
 		$this->assertStringContainsString('no-persistence', $output, 'doctor has seen the server');
 		$this->assertSame([self::ENV . self::LINE, true], [$this->read('.env'), $this->hasTable()]);
 		$element = '    <env name="REDISLOCK_STORE" value=""/>';
@@ -99,12 +100,10 @@ final class InstallTest extends TestCase
 	{
 		$stores = ['config/cache.php' => '<?php return ' . self::STORES . ';'];
 		$env = static fn (string $line): array => ['.env' => "$line\nAPP_ENV=local\n"];
-		$job = "<?php RedisLock\\Laravel\\Fenced::writes('a');";
 		yield 'a Redis cache' => [$env('CACHE_STORE="redis"') + $stores, 0, 'store "redis"'];
 		yield 'a chosen store' => [$env("\u{FEFF}export REDISLOCK_STORE='redis'") + $stores, 0, 'store "redis"'];
 		yield 'a chosen store without Redis' => [$env('REDISLOCK_STORE=file'), 1, 'already names one'];
 		yield 'IDs by prefix' => [$env('REDISLOCK_FENCE_BY_PREFIX=true') + $stores, 1, 'earlier IDs'];
-		yield 'local locks' => [['app/Job.php' => $job], 1, 'Stop your workers'];
 		yield 'a fixed setting' => [['config/redislock.php' => "<?php return ['store' => null];"], 1, 'does not read'];
 	}
 
@@ -115,6 +114,14 @@ final class InstallTest extends TestCase
 		$env = $this->read('.env');
 		$this->assertStringContainsString($message, $this->install($status));
 		$this->assertSame([$env, self::PHPUNIT], [$this->read('.env'), $this->read('phpunit.xml')]);
+	}
+
+	public function testItLeavesLocalLocksAloneIfFencedJobsCouldAlreadyRun(): void
+	{
+		$this->artisan(0, 'vendor:publish', '--tag=redislock-migrations');
+		$this->artisan(0, 'migrate');
+		$this->assertStringContainsString('Stop your workers', $this->install(1));
+		$this->assertSame([self::ENV, self::PHPUNIT], [$this->read('.env'), $this->read('phpunit.xml')]);
 	}
 
 	public function testItPrefersAStoreWithOurDriver(): void

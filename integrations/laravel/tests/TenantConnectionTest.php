@@ -7,9 +7,9 @@ use Closure;
 use Illuminate\Support\Facades\Artisan;
 use Illuminate\Support\Facades\DB;
 use InvalidArgumentException;
+use RedisLock\Laravel\Doctor\TableCheck;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
-use RedisLock\Laravel\Writes\Databases;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
@@ -50,7 +50,7 @@ final class TenantConnectionTest extends DatabaseTestCase
 
 	public function testTheCommandsWorkOutsideATenantAndInside(): void
 	{
-		$this->assertSame(['hint'], array_column(Databases::examine(), 'severity'));
+		$this->assertSame(['hint'], array_column(TableCheck::findings(), 'severity'));
 		$this->assertSame(0, Artisan::call('redislock:clean-up'));
 		$this->assertMatchesRegularExpression('/main: 0 deleted\s+tenant: skipped/', Artisan::output());
 
@@ -58,7 +58,7 @@ final class TenantConnectionTest extends DatabaseTestCase
 			Artisan::call('redislock:clean-up');
 			$this->assertStringContainsString('tenant: 0 deleted', Artisan::output());
 			$tenant->pdo->exec('DROP TABLE redislock_fences');
-			$this->assertSame(['problem'], array_column(Databases::examine(), 'severity'));
+			$this->assertSame(['problem'], array_column(TableCheck::findings(), 'severity'));
 		});
 
 		$this->expectExceptionMessage('[tenant] not configured');

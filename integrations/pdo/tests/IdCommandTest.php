@@ -8,6 +8,7 @@ use PDO;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\Console\Diagnosis;
+use RedisLock\Pdo\Console\Finding;
 use RedisLock\Pdo\Console\IdCommand;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Table\IdRow;
@@ -134,7 +135,7 @@ final class IdCommandTest extends TestCase
 	private function findings(): array
 	{
 		$findings = (new Diagnosis(true, ''))->examine('main', fn () => [$this->pdo, FenceGuard::DEFAULT_TABLE]);
-		return array_map(static fn (array $one): string => "$one[severity] $one[id]: $one[what]", $findings);
+		return array_map(static fn (Finding $one): string => "$one->severity $one->id: $one->what", $findings);
 	}
 
 	private function assertCommand(int $status, string $says, string $id, string $with = '', ?Closure $ask = null): void

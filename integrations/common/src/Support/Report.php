@@ -5,14 +5,16 @@ declare(strict_types=1);
 namespace RedisLock\Common\Support;
 
 use Closure;
+use RedisLock\Pdo\Console\Finding;
 use Throwable;
 
 /**
  * Tells the user that a setting or option is not applied, where an exception would break a working application.
+ * It is a warning of doctor that can also be logged.
  *
  * @internal
  */
-final class Report
+final class Report extends Finding
 {
 	/** A web server repeats a report after this many seconds. */
 	private const WEB_INTERVAL = 3600;
@@ -21,16 +23,13 @@ final class Report
 	private static array $made = [];
 
 	/**
-	 * @param string $id the ID of doctor's finding
 	 * @param string $what what is ignored, as a sentence without a full stop. It identifies the report, so it may name
 	 *                     a class or a setting, but nothing that differs for each job, such as the name of a lock
 	 * @param string $remedy what to do, as a complete sentence
 	 */
-	public function __construct(
-		private readonly string $id,
-		private readonly string $what,
-		private readonly string $remedy,
-	) {
+	public function __construct(string $id, string $what, string $remedy)
+	{
+		parent::__construct($id, 'warning', $what, $remedy);
 	}
 
 	/** @param string $check names the check of doctor that has thrown, as the subject of a sentence */
@@ -74,12 +73,6 @@ final class Report
 				// A full disk or a test's mock of the logger must not fail a job that works without the report.
 			}
 		});
-	}
-
-	/** @return array<string, string> the report as a finding of doctor */
-	public function finding(): array
-	{
-		return ['id' => $this->id, 'severity' => 'warning', 'what' => $this->what, 'remedy' => $this->remedy];
 	}
 
 	/**

@@ -9,10 +9,10 @@ use Illuminate\Console\Command;
 use Illuminate\Console\ConfirmableTrait;
 use Illuminate\Console\Scheduling\Schedule;
 use Illuminate\Support\Arr;
-use Illuminate\Support\Facades\Schema;
 use Illuminate\Support\Str;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\LockStores;
+use RedisLock\Laravel\Doctor\TableCheck;
 use RedisLock\Pdo\FenceGuard;
 
 /**
@@ -34,8 +34,13 @@ final class InstallCommand extends Command
 		if (!$this->confirmToProceed()) {
 			return self::FAILURE;
 		}
-		$hasMigrated = $this->createTable();
-		(new StoreChoice($stores, $this->components))->make();
+		// The database may not exist yet, and migrate can create it.
+		$hadTable = TableCheck::exists();
+		if ($hadTable) {
+			$this->components->info('The fence table exists.');
+		}
+		$hasMigrated = $hadTable || $this->createTable();
+		(new StoreChoice($stores, $this->components, $hadTable))->make();
 		$this->showSchedule();
 		$status = $this->call('redislock', ['arguments' => ['doctor']]);
 		return $hasMigrated ? $status : self::FAILURE;
@@ -44,11 +49,6 @@ final class InstallCommand extends Command
 	/** @return bool false if the migration has failed */
 	private function createTable(): bool
 	{
-		// The database may not exist yet, and migrate can create it.
-		if (rescue(static fn (): bool => Schema::hasTable(FenceGuard::DEFAULT_TABLE), false, report: false)) {
-			$this->components->info('The fence table exists.');
-			return true;
-		}
 		if ($this->findDefinition() === null) {
 			$this->call('vendor:publish', ['--tag' => 'redislock-migrations']);
 		}

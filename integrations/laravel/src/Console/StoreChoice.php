@@ -9,7 +9,6 @@ use Illuminate\Support\Env;
 use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Config\Settings;
-use RedisLock\Laravel\Doctor\UsageCheck;
 use RedisLock\Laravel\Support\Environment;
 
 /**
@@ -24,8 +23,12 @@ final class StoreChoice
 
 	private readonly EnvFile $env;
 
-	public function __construct(private readonly LockStores $stores, private readonly Factory $output)
-	{
+	/** @param bool $hadTable the fence table is older than this installation, so fenced jobs may be running */
+	public function __construct(
+		private readonly LockStores $stores,
+		private readonly Factory $output,
+		private readonly bool $hadTable,
+	) {
 		$this->env = new EnvFile(app()->environmentFilePath());
 	}
 
@@ -46,6 +49,9 @@ final class StoreChoice
 		if ($this->env->add(self::VARIABLE, (string) $name)) {
 			$this->output->info(self::VARIABLE . "=$name was added to " . app()->environmentFile() . '. Set it on your '
 				. "servers too, unless their default store is on Redis. Laravel's own locks stay in \"$current\".");
+			if (Environment::isLocal()) {
+				$this->output->info('Restart any running workers, because they do not see the locks in that store.');
+			}
 			$this->addToExample((string) $name);
 			array_map($this->keepStoreOfTests(...), ['phpunit.xml', 'phpunit.dist.xml', 'phpunit.xml.dist']);
 			$this->useIfEffective((string) $name);
@@ -104,7 +110,7 @@ final class StoreChoice
 				. 'overrides it. If you cache your configuration, run "php artisan config:cache" again.',
 			$name === null => 'Set ' . self::VARIABLE . ' to a store in config/cache.php whose driver is "redis".',
 			// In this environment, Fenced also works on the default store.
-			Environment::isLocal() && UsageCheck::connections() !== [] => 'Your code may already hold locks in the '
+			Environment::isLocal() && $this->hadTable => 'Your code may already hold locks in the '
 				. 'default store. Stop your workers, and then set ' . self::VARIABLE . "=$name.",
 			default => null,
 		};

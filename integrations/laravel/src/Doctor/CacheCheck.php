@@ -4,10 +4,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Doctor;
 
+use Illuminate\Support\Env;
 use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Config\ConfigReports;
 use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Config\Settings;
+use RedisLock\Pdo\Console\Finding;
 
 /**
  * The hints of the doctor command about config/cache.php.
@@ -16,7 +18,7 @@ use RedisLock\Laravel\Config\Settings;
  */
 final class CacheCheck
 {
-	/** @return list<array<string, string>> */
+	/** @return list<Finding> */
 	public static function findings(LockStores $stores): array
 	{
 		$onRedis = Settings::stores('redis', 'redislock');
@@ -28,8 +30,9 @@ final class CacheCheck
 			$sharing = array_filter($onRedis, $isThere);
 			if ($sharing !== []) {
 				$cache = reset($sharing);
-				$hints[] = self::hint(
+				$hints[] = new Finding(
 					'cache-shares-database',
+					'hint',
 					sprintf('running cache:clear on the store "%s" deletes the locks of "%s": ', key($sharing), $name)
 						. 'they share a Redis database, where a cache entry can also block the lock of the same name',
 					sprintf(
@@ -43,22 +46,18 @@ final class CacheCheck
 			}
 		}
 		$default = (string) config('cache.default');
-		if (!in_array($default, $ours, true) && !config('redislock.store') && self::readsCacheDriver()) {
-			$hints[] = self::hint(
+		$chosen = Env::get('CACHE_STORE');
+		if (!in_array($default, $ours, true) && !config('redislock.store') && in_array($chosen, $ours, true)) {
+			// Laravel's file read CACHE_DRIVER before version 11.
+			$hints[] = new Finding(
 				'cache-driver',
-				"the default store \"$default\" does not use redislock, and config/cache.php reads CACHE_DRIVER",
+				'hint',
+				"the default store \"$default\" does not use redislock, although CACHE_STORE is \"$chosen\"",
 				lcfirst(ConfigReports::STOP_FIRST)
-					. sprintf('set CACHE_DRIVER=%s in .env: CACHE_STORE alone may have no effect', $ours[0] ?? 'redis'),
+					. "set the variable that config/cache.php reads, such as CACHE_DRIVER, to $chosen in .env",
 			);
 		}
 		return $hints;
-	}
-
-	/** As Laravel's file did before version 11. */
-	private static function readsCacheDriver(): bool
-	{
-		$file = config_path('cache.php');
-		return is_readable($file) && str_contains(php_strip_whitespace($file), 'CACHE_DRIVER');
 	}
 
 	/** @param array<string, mixed> $cache */
@@ -81,11 +80,5 @@ final class CacheCheck
 		[$server, $database] = str_starts_with($address, '/') ? [$address, 0] : explode('/', $address, 2) + [1 => 0];
 		$server = preg_replace(['/^localhost(?=:|$)/', '/:6379$/'], ['127.0.0.1', ''], (string) $server);
 		return serialize([$server, $options['sentinel'] ?? null, (int) ($options['db'] ?? $database)]);
-	}
-
-	/** @return array<string, string> */
-	private static function hint(string $id, string $what, string $remedy): array
-	{
-		return ['id' => $id, 'severity' => 'hint', 'what' => $what, 'remedy' => $remedy];
 	}
 }

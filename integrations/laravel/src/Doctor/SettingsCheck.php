@@ -9,6 +9,7 @@ use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Config\ConnectorSettings;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Writes\Databases;
+use RedisLock\Pdo\Console\Finding;
 use Throwable;
 
 /**
@@ -18,7 +19,7 @@ use Throwable;
  */
 final class SettingsCheck
 {
-	/** @return list<array<string, string>> */
+	/** @return list<Finding> */
 	public static function findings(LockStores $stores): array
 	{
 		$readers = [
@@ -37,10 +38,10 @@ final class SettingsCheck
 			$readers[] = static fn () => $stores->get((string) $name)->client();
 			array_push($warnings, ...self::emptyAddress((string) $name, $store));
 		}
-		$advice = ['remedy' => 'correct the setting in .env or config/. If you cache your configuration, '
-			. 'run php artisan config:cache again'];
+		$remedy = 'correct the setting in .env or config/. If you cache your configuration, '
+			. 'run php artisan config:cache again';
 		$problems = array_map(
-			static fn (string $what) => ['id' => 'setting-invalid', 'severity' => 'problem', 'what' => $what] + $advice,
+			static fn (string $what) => new Finding('setting-invalid', 'problem', $what, $remedy),
 			array_unique(array_filter(array_map(self::problem(...), $readers))),
 		);
 		return [...$problems, ...$warnings];
@@ -68,7 +69,7 @@ final class SettingsCheck
 
 	/**
 	 * @param array<string, mixed> $store
-	 * @return list<array<string, string>>
+	 * @return list<Finding>
 	 */
 	private static function emptyAddress(string $name, array $store): array
 	{
@@ -89,13 +90,13 @@ final class SettingsCheck
 			config("database.redis.$connection.url") === '' => "$subject has an empty `url` option",
 			default => null,
 		};
-		return $what === null ? [] : [[
-			'id' => 'setting-localhost',
-			'severity' => 'warning',
-			'what' => "$what, so its locks are on localhost, where other machines do not see them",
-			'remedy' => 'configure the Redis address, or set the environment variable that provides it. If this '
+		return $what === null ? [] : [new Finding(
+			'setting-localhost',
+			'warning',
+			"$what, so its locks are on localhost, where other machines do not see them",
+			'configure the Redis address, or set the environment variable that provides it. If this '
 				. 'machine is in use, follow docs/troubleshooting.md#servers-ignore-each-others-locks for that change, '
 				. 'because its locks and any queued jobs stay on localhost',
-		]];
+		)];
 	}
 }

@@ -26,7 +26,7 @@ use ValueError;
  * Examines a fence table for the doctor command of a framework.
  *
  * @internal
- * @phpstan-type Finding array{severity: string, id: string, node: string, what: string, remedy: string}
+ * @phpstan-type Result array{'problem'|'warning'|'hint', string, string, string}
  */
 final class Diagnosis
 {
@@ -49,8 +49,8 @@ final class Diagnosis
 	 */
 	public function examine(string $connection, Closure $connect): array
 	{
-		$finding = static fn (string $severity, string $id, string $what, string $remedy): array =>
-			['id' => "fence-table-$id", 'node' => "database $connection"] + compact('severity', 'what', 'remedy');
+		$finding = static fn (string $severity, string $id, string $what, string $remedy): Finding =>
+			new Finding("fence-table-$id", $severity, $what, $remedy, "database $connection");
 		try {
 			[$pdo, $table] = $connect();
 			$dialect = Dialects::of($pdo, Sql::validTable($table));
@@ -81,7 +81,8 @@ final class Diagnosis
 			if (RawConnection::isMissing($problem)) {
 				$hint = $dialect instanceof PostgreSql ? '. ' . RawConnection::HIDDEN_SCHEMA : '';
 				$remedy = $this->howToCreate . $hint;
-				$what = "the fence table $table was not found";
+				$what = "the fence table $table was not found"
+					. ($this->isRequired ? '' : '. You only need it for fenced writes and once()');
 				return [$finding($this->isRequired ? 'problem' : 'hint', 'missing', $what, $remedy)];
 			}
 			$isHidden = $findings !== [] && $problem instanceof PDOException && $dialect->isFailedAssertion($problem);
@@ -91,16 +92,7 @@ final class Diagnosis
 		return [...$findings, ...array_map(static fn (array $result) => $finding(...$result), $results)];
 	}
 
-	/**
-	 * @param list<array<string, string>> $findings
-	 * @return array<string, string> the variable in which the command-line tool expects them
-	 */
-	public static function environment(array $findings): array
-	{
-		return ['REDISLOCK_FINDINGS' => json_encode($findings, JSON_THROW_ON_ERROR | JSON_INVALID_UTF8_SUBSTITUTE)];
-	}
-
-	/** @return list<array{string, string, string, string}> */
+	/** @return list<Result> */
 	private function proxy(PDO $pdo, Dialect $dialect): array
 	{
 		// Pgpool-II may have chosen the primary for this session, and a replica for the next.
@@ -114,7 +106,7 @@ final class Diagnosis
 		return [[$this->isRequired ? $severity : 'hint', 'replica', $what, Replica::REMEDY]];
 	}
 
-	/** @return list<array{string, string, string, string}> */
+	/** @return list<Result> */
 	private function endlessWaits(PDO $pdo, Dialect $dialect): array
 	{
 		if (!$this->isRequired || !$dialect instanceof PostgreSql || $dialect->limitsWaits($pdo)) {
@@ -128,7 +120,7 @@ final class Diagnosis
 		return [['hint', 'endless-wait', $what, $remedy]];
 	}
 
-	/** @return list<array{string, string, string, string}> */
+	/** @return list<Result> */
 	private static function marks(PDO $pdo, Dialect $dialect): array
 	{
 		$values = array_column(Unfinished::STORED, 'value');
@@ -140,7 +132,7 @@ final class Diagnosis
 		return $marked === 0 ? [] : [['hint', 'marks', $what, $remedy]];
 	}
 
-	/** @return list<array{string, string, string, string}> */
+	/** @return list<Result> */
 	private static function ahead(PDO $pdo, Dialect $dialect, string $table): array
 	{
 		$future = time() * 1_000_000 + StaleFenceException::CLOCK_TOLERANCE;
@@ -171,8 +163,8 @@ final class Diagnosis
 	/**
 	 * Runs a search that reads many rows. Jobs only read single rows, so a timeout does not make the table unusable.
 	 *
-	 * @param Closure(): list<array{string, string, string, string}> $search
-	 * @return list<array{string, string, string, string}>
+	 * @param Closure(): list<Result> $search
+	 * @return list<Result>
 	 */
 	private static function withinTimeLimit(string $table, string $subject, Closure $search): array
 	{
@@ -196,7 +188,7 @@ final class Diagnosis
 	 * Tries the clean-up's statement on a row that does not exist. A refusal is only a hint, because another user may
 	 * run the clean-up.
 	 *
-	 * @return list<array{string, string, string, string}>
+	 * @return list<Result>
 	 */
 	private static function deletion(PDO $pdo, Dialect $dialect, string $table): array
 	{

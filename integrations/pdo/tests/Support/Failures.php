@@ -6,6 +6,7 @@ namespace RedisLock\Pdo\Tests\Support;
 use Closure;
 use PDO;
 use RedisLock\Pdo\Console\Diagnosis;
+use RedisLock\Pdo\Console\Finding;
 use Throwable;
 
 trait Failures
@@ -25,7 +26,7 @@ trait Failures
 	private static function findings(PDO $pdo): array
 	{
 		$findings = (new Diagnosis(true, 'create it'))->examine('main', fn () => [$pdo, 'redislock_fences']);
-		$keys = array_map(fn (array $finding) => "$finding[severity] $finding[id]", $findings);
+		$keys = array_map(fn (Finding $finding) => "$finding->severity $finding->id", $findings);
 		return array_combine($keys, array_column($findings, 'what'));
 	}
 }

@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Config;
 
+use RedisLock\Pdo\Console\Finding;
+
 /**
  * Knows whether Messenger would delete a message that fails, and so whether a refusal would lose it.
  *
@@ -26,15 +28,15 @@ final class FailureTransports
 		return is_string($dsn) && preg_match('~^(sync|in-memory)://~', $dsn) !== 1;
 	}
 
-	/** @return list<array<string, string>> for doctor, if the application's workers need a failure transport */
+	/** @return list<Finding> for doctor, if the application's workers need a failure transport */
 	public function findings(): array
 	{
 		$names = array_filter(array_map(strval(...), $this->unprotected->names()), $this->isMissingFor(...));
-		return array_map(static fn (string $name): array => [
-			'id' => 'failure-transport-missing',
-			'severity' => 'problem',
-			'what' => "the transport \"$name\" has no failure transport, so its workers refuse to start",
-			'remedy' => self::REMEDY,
-		], array_values($names));
+		return array_map(static fn (string $name): Finding => new Finding(
+			'failure-transport-missing',
+			'problem',
+			"the transport \"$name\" has no failure transport, so its workers refuse to start",
+			self::REMEDY,
+		), array_values($names));
 	}
 }

@@ -5,20 +5,15 @@ namespace RedisLock\Symfony\Console;
 
 use RedisLock\Common\Console\DoctorInput;
 use RedisLock\Common\Console\ParkedSummary;
-use RedisLock\Common\Console\Sources;
 use RedisLock\Common\Console\ToolFiles;
 use RedisLock\Common\Console\ToolHelp;
 use RedisLock\Common\Console\ToolProcess;
-use RedisLock\Common\Support\Host;
-use RedisLock\Pdo\Console\Diagnosis;
+use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\Dsn;
-use RedisLock\Symfony\Config\FailureTransports;
 use RedisLock\Symfony\Doctor\Audit;
 use RedisLock\Symfony\Doctor\DoctorOptions;
-use RedisLock\Symfony\Doctor\SettingsCheck;
-use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Symfony\Doctor\Findings;
 use RuntimeException;
-use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
 use Symfony\Component\Console\Input\ArgvInput;
@@ -40,9 +35,7 @@ final class ToolCommand extends Command
 	public function __construct(
 		#[\SensitiveParameter] private readonly string|array|null $dsn,
 		private readonly ?string $prefix,
-		private readonly ?Databases $databases = null,
-		private readonly ?SettingsCheck $settings = null,
-		private readonly ?FailureTransports $failureTransports = null,
+		private readonly ?Findings $findings = null,
 		private readonly ?Audit $audit = null,
 		private readonly ?DoctorOptions $doctor = null,
 		private readonly ?ParkedCount $parked = null,
@@ -88,13 +81,7 @@ final class ToolCommand extends Command
 		if ($command === 'doctor') {
 			$words = $this->doctor?->withTtl($words) ?? $words;
 			$environment += $this->doctor?->environment() ?? [];
-			$environment += Diagnosis::environment([
-				...($dsn === null ? $this->checkEmptyDsn() : []),
-				...($this->settings?->findings() ?? []),
-				...($this->audit?->findings() ?? []),
-				...($this->failureTransports?->findings() ?? []),
-				...($this->databases?->examine($this->usesFenceTable()) ?? []),
-			]);
+			$environment += Finding::environment($this->findings?->all() ?? []);
 		}
 		// Before the tool runs, because a deployment may delete the class during `run`.
 		$parked = ParkedSummary::belongsTo($words) ? $this->parked : null;
@@ -108,26 +95,5 @@ final class ToolCommand extends Command
 			exit($status);
 		}
 		return $status;
-	}
-
-	/** A message can ask for fenced writes by itself, and Once needs no setting. */
-	private function usesFenceTable(): bool
-	{
-		$console = $this->getApplication();
-		$code = $console instanceof Application ? Sources::of($console->getKernel()->getProjectDir()) : '';
-		$use = '/\bfenceWrites\s*:\s*true\b|RedisLock\\\\Symfony\\\\(\{[^}]*)?\b(Once|Fenced)\b/';
-		return preg_match($use, $code) === 1;
-	}
-
-	/** @return list<array<string, string>> */
-	private function checkEmptyDsn(): array
-	{
-		return Host::configured('redislock.servers') ? [] : [[
-			'id' => 'no-address',
-			'severity' => $this->dsn === null ? 'hint' : 'warning',
-			'what' => 'redislock.dsn is empty and php.ini sets no server, so locks are stored on the default, localhost',
-			'remedy' => 'Set redislock.dsn or its environment variable. Otherwise workers on other machines will not '
-				. 'see these locks. Running workers keep using localhost, so stop them before you start new ones.',
-		]];
 	}
 }

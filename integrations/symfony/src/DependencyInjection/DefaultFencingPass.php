@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Symfony\Config\FailureTransports;
-use RedisLock\Symfony\Console\ToolCommand;
+use RedisLock\Symfony\Doctor\Findings;
 use RedisLock\Symfony\Handling\FencedWrites;
 use RedisLock\Symfony\Handling\Readiness;
 use RedisLock\Symfony\Requirements\Requirements;
@@ -68,9 +68,9 @@ final class DefaultFencingPass implements CompilerPassInterface
 		}
 		if ($container->hasDefinition(Readiness::class)) {
 			$container->getDefinition(Readiness::class)->replaceArgument(2, true);
-			if ($container->hasDefinition(ToolCommand::class)) {
-				$container->getDefinition(ToolCommand::class)
-					->replaceArgument(4, new Reference(FailureTransports::class));
+			if ($container->hasDefinition(Findings::class)) {
+				$container->getDefinition(Findings::class)
+					->setArgument(4, new Reference(FailureTransports::class));
 			}
 		}
 	}

@@ -10,6 +10,7 @@ use Psr\Log\NullLogger;
 use RedisLock\Client;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Report;
+use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\ConfigReports;
 use RedisLock\Symfony\Config\Settings;
 use RedisLock\Symfony\Config\Wiring;
@@ -100,22 +101,22 @@ final class Audit
 	/** For `bin/console redislock run`, whose lock should be the application's. */
 	public function beforeRun(): void
 	{
-		$isAboutRun = static fn (Report $report): bool => $report->finding()['id'] !== 'setting-ignored';
+		$isAboutRun = static fn (Report $report): bool => $report->id !== 'setting-ignored';
 		$this->log(array_filter(self::collect([fn (): array => $this->ofClient(true)]), $isAboutRun));
 	}
 
-	/** @return list<array<string, string>> */
+	/** @return list<Finding> */
 	public function findings(): array
 	{
-		$reports = self::collect([...$this->checks(true), fn (): array => $this->ofClient(true)], withCrashes: true);
-		$findings = array_map(static fn (Report $report): array => $report->finding(), $reports);
+		$findings = self::collect([...$this->checks(true), fn (): array => $this->ofClient(true)], withCrashes: true);
 		if ($this->wiring->usesSemaphores && $this->settings->get('hand_over') === false) {
 			// Only a hint, because no setting can do better.
-			$findings[] = ['severity' => 'hint'] + (new Report(
+			$findings[] = new Finding(
 				'setting-ignored',
+				'hint',
 				'redislock.hand_over does not apply to semaphores',
 				'Do not serialize the key of a semaphore, because it contains the owner token.',
-			))->finding();
+			);
 		}
 		return array_values(array_column($findings, null, 'what'));
 	}

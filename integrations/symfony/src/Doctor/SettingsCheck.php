@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Doctor;
 
 use ArrayObject;
 use Closure;
+use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\Durations;
 use RedisLock\Symfony\Requirements\Requirement;
 use Throwable;
@@ -26,7 +27,7 @@ final class SettingsCheck
 	{
 	}
 
-	/** @return list<array<string, string>> */
+	/** @return list<Finding> */
 	public function findings(): array
 	{
 		$problems = [];
@@ -50,11 +51,11 @@ final class SettingsCheck
 			$wait = $seconds['messenger.wait'];
 			$try(static fn () => new Requirement('redislock.messenger', $ttl, $wait, false, $renewFor));
 		}
-		return array_map(static fn (string $problem): array => [
-			'id' => 'setting-invalid',
-			'severity' => 'problem',
-			'what' => $problem,
-			'remedy' => 'correct the setting in config/packages, or in the environment variable that provides it',
-		], array_values(array_unique($problems)));
+		return array_map(static fn (string $problem): Finding => new Finding(
+			'setting-invalid',
+			'problem',
+			$problem,
+			'correct the setting in config/packages, or in the environment variable that provides it',
+		), array_values(array_unique($problems)));
 	}
 }

@@ -54,8 +54,7 @@ final class IgnoredOptions
 	public static function refuse(iterable $reports, string $exception = IgnoredLockException::class): void
 	{
 		foreach ($reports as $report) {
-			['what' => $what, 'remedy' => $remedy] = $report->finding();
-			throw new $exception(Printable::text("redislock: $what. $remedy"));
+			throw new $exception(Printable::text("redislock: $report->what. $report->remedy"));
 		}
 	}
 

@@ -125,6 +125,18 @@ final class RequeueTest extends FenceTestCase
 		$this->assertTrue($other->release());
 	}
 
+	/** A worker of 1.9.3 has requeued it because the holder may be its own killed delivery. */
+	public function testAMessageThatAnOldWorkerHasRequeuedIsNotDropped(): void
+	{
+		$this->start();
+		$this->app->queue(new Work(self::record(...)), new LockStamp('a', dropIfHeld: true), new ContentionStamp(1));
+		$other = $this->hold();
+		$this->work();
+		$this->assertSame([[], true], [$this->app->notes(), $other->release()]);
+		$this->work();
+		$this->assertSame(['done'], $this->app->notes());
+	}
+
 	#[TestWith([false])]
 	#[TestWith([true])]
 	public function testAHandlerWhoseDispatchIsRefusedIsNotRepeated(bool $isNested): void

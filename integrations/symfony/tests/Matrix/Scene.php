@@ -8,6 +8,7 @@ use Closure;
 use RedisLock\Client;
 use RedisLock\Common\Console\ClientSettings;
 use RedisLock\Common\Support\Report;
+use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Doctor\Audit;
 use RedisLock\Symfony\Doctor\DoctorOptions;
 use RedisLock\Symfony\Messenger\LockStamp;
@@ -152,7 +153,8 @@ final class Scene
 	/** @return list<string> */
 	public function findings(): array
 	{
-		return array_map(static fn (array $one) => implode(' ', $one), $this->services->get('audit')->findings());
+		$line = static fn (Finding $one): string => "$one->id $one->severity $one->what $one->remedy";
+		return array_map($line, $this->services->get('audit')->findings());
 	}
 
 	private static function start(array $config): ContainerInterface
