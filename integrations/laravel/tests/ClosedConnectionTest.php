@@ -83,6 +83,18 @@ final class ClosedConnectionTest extends DatabaseTestCase
 		$this->assertGreaterThan(0, self::backend());
 	}
 
+	public function testEachJobAndEachClosingReusesWhatTheFirstHasLeftOnTheConnection(): void
+	{
+		$db = DB::connection();
+		$round = function () use ($db): array {
+			$this->runSynchronously(static fn () => DB::table('counters')->increment('n'), [Fenced::writes('a')]);
+			DatabaseConnections::close($db);
+			return (fn (): array => [$this->reconnector, $this->beforeExecutingCallbacks])->call($db);
+		};
+		$round();
+		$this->assertSame($round(), $round());
+	}
+
 	private static function backend(): int
 	{
 		return DB::getPdo()->query('SELECT pg_backend_pid()')->fetchColumn();

@@ -81,7 +81,7 @@ final class TableAccess
 		// PDO does not tell whether the caller is streaming rows from PostgreSQL, which any query would discard. So
 		// this session is only asked if a refusal is likely.
 		if ($pdo->inner->inTransaction() && $pdo->fenced->raw->mayStream && $isUsableElsewhere !== null) {
-			$isReadOnly = $db->transactionLevel() > 0 && TransactionNotes::of($db)->isReadOnly;
+			$isReadOnly = $db->transactionLevel() > 0 && ConnectionNotes::of($db)->isReadOnly;
 			if (!$isReadOnly && $isUsableElsewhere()) {
 				return true;
 			}

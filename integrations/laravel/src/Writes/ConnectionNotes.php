@@ -10,32 +10,39 @@ use RedisLock\Pdo\Sql\LockingRead;
 use WeakMap;
 
 /**
- * Remembers two facts about an open transaction, for which asking the server would disturb it. It only sees the
- * statements that pass through Laravel, so "no" is never certain.
+ * Remembers what we have seen of a connection, because it cannot be asked later, or asking would disturb its
+ * transaction. The notes end with the connection, so they must not refer to it.
  *
  * @internal
  */
-final class TransactionNotes
+final class ConnectionNotes
 {
 	/** @var WeakMap<Connection, self>|null */
-	private static ?WeakMap $open = null;
+	private static ?WeakMap $all = null;
 
-	/** Whether a transaction on MySQL has its snapshot. */
+	/** Its key in Laravel's manager, which may have purged it since. Read it through ConnectionName. */
+	public ?string $name = null;
+
+	/** Whether it has had a PDO object, and so lacks one only while it is disconnected. */
+	public bool $usesPdo = false;
+
+	/** Whether its transaction on MySQL has its snapshot. We only see Laravel's statements, so "no" is not certain. */
 	public bool $hasSnapshot = false;
 
-	/** Whether a transaction on another database has been made read-only. */
+	/** Whether its transaction on another database has been made read-only. Here too, "no" is not certain. */
 	public bool $isReadOnly = false;
 
 	public static function of(Connection $db): self
 	{
-		self::$open ??= new WeakMap();
-		return self::$open[$db] ??= new self();
+		self::$all ??= new WeakMap();
+		return self::$all[$db] ??= new self();
 	}
 
 	public static function beforeBegin(Connection $db): void
 	{
 		if ($db->transactionLevel() === 0) {
-			unset(self::$open[$db]);
+			$notes = self::of($db);
+			$notes->hasSnapshot = $notes->isReadOnly = false;
 		}
 	}
 
