@@ -70,7 +70,8 @@ final class Listeners
 		self::uniqueJobs($events);
 		$worker = app()->instance(WorkerTimeout::class, new WorkerTimeout());
 		self::timeouts($events, $worker);
-		self::afterOtherListeners($events);
+		$watcher = new Watcher();
+		self::afterOtherListeners($events, $watcher);
 		$events->listen(JobRetryRequested::class, static fn (JobRetryRequested $event) => Contention::reset($event));
 		self::jobRuns($events, $worker);
 		$events->listen(ScheduledTaskFinished::class, static function (ScheduledTaskFinished $event): void {
@@ -91,7 +92,7 @@ final class Listeners
 		self::once($events);
 		self::ignoredTaskLease($events);
 		// The handler starts the reload's watch too, because Event::fake() and Job::fire() announce no job.
-		app()->extend(CallQueuedHandler::class, static fn ($handler) => tap($handler, Watcher::start(...)));
+		app()->extend(CallQueuedHandler::class, static fn ($handler) => tap($handler, $watcher->start(...)));
 	}
 
 	/** Listens for an event of a queue's job. An application may test its own listener with any object as the job. */
@@ -105,11 +106,11 @@ final class Listeners
 	}
 
 	/** Wildcard listeners run last. Keep to one, because Laravel compares every new event name with each of them. */
-	private static function afterOtherListeners(Dispatcher $events): void
+	private static function afterOtherListeners(Dispatcher $events, Watcher $watcher): void
 	{
 		$events->listen('Illuminate\Queue\Events\Job*', static fn (string $name) => match ($name) {
 			// The other listeners' queries would end the watch, because no job is running yet.
-			JobProcessing::class => Watcher::start(),
+			JobProcessing::class => $watcher->start(),
 			// By now, the worker has written to failed_jobs.
 			JobFailed::class => Transactions::reopen(),
 			default => null,

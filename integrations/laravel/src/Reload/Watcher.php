@@ -23,6 +23,8 @@ use WeakReference;
  * From the start of a job until its work, it wraps Eloquent's connection resolver. Model events would not do,
  * because a cache, a listener or withoutEvents() hides them, and because they cost time for each row.
  *
+ * The queue's listeners own it, and it is among the QueryHooks for as long as it watches.
+ *
  * @internal
  */
 final class Watcher
@@ -34,6 +36,10 @@ final class Watcher
 		'restoreModel' => true, 'restoreCollection' => true,
 		'getRestoredPropertyValue' => true, '__unserialize' => true,
 	];
+
+	/** The methods that tell how far the running jobs have got. */
+	private const TELLING = ['fire' => true, 'dispatchThroughMiddleware' => true, 'dispatchNow' => true]
+		+ self::RESTORING;
 
 	/**
 	 * After how many uses of a database it checks whether the job is at work by now, which takes the whole stack. The
@@ -48,94 +54,114 @@ final class Watcher
 	/** The application can unset an owner's variable, which then looks as if Laravel had not assigned it yet. */
 	private const MAX_SKIPS = 30;
 
-	private static bool $isOn = false;
-
 	/** Serves one job after the other, until Eloquent has another resolver. */
-	private static ?WatchedResolver $wrapper = null;
+	private ?WatchedResolver $wrapper = null;
 
-	private static bool $isPaused = false;
+	private bool $isPaused = false;
 
 	/** Whether the next query belongs to a connection that the resolver has just reported. */
-	private static bool $expectsQuery = false;
+	private bool $expectsQuery = false;
 
-	private static int $usesLeft = 0;
+	private int $usesLeft = 0;
 
-	private static int $skipsLeft = 0;
+	private int $skipsLeft = 0;
 
-	private static int $checksLeft = 0;
+	private int $checksLeft = 0;
 
-	private static bool $beganWithRestoration = false;
+	private bool $beganWithRestoration = false;
 
 	/** @var array{WeakReference<object>, array-key}|null an owner that is fully recorded, and its last queued variable */
-	private static ?array $recorded = null;
+	private ?array $recorded = null;
 
-	/** @var WeakMap<Job, true>|null the jobs that were still running when a watch ended. An entry goes with its job */
-	private static ?WeakMap $unwatched = null;
+	/** @var WeakMap<Job, true> the jobs that were still running when a watch ended. An entry goes with its job */
+	private WeakMap $unwatched;
+
+	public function __construct()
+	{
+		$this->unwatched = new WeakMap();
+	}
 
 	/** Call it before Laravel restores a job. */
-	public static function start(): void
+	public function start(): void
 	{
-		self::$isOn = true;
-		self::$expectsQuery = false;
-		self::$recorded = null;
-		self::$usesLeft = self::FIRST_CHECK;
-		self::$checksLeft = self::MAX_CHECKS;
+		$this->expectsQuery = false;
+		$this->recorded = null;
+		$this->usesLeft = self::FIRST_CHECK;
+		$this->checksLeft = self::MAX_CHECKS;
 		Constraints::$ofJob = null;
 		// A model that overrides getConnection() does not ask Eloquent's resolver.
-		QueryHooks::$active[self::class] ??= self::noticeQuery(...);
+		QueryHooks::$active[self::class] = $this;
 		$resolver = Model::getConnectionResolver();
 		if ($resolver !== null && !$resolver instanceof WatchedResolver && !$resolver instanceof CurrentRows) {
-			if (self::$wrapper?->inner !== $resolver) {
-				self::$wrapper = new WatchedResolver($resolver, self::noticeConnection(...));
+			if ($this->wrapper?->inner !== $resolver) {
+				$this->wrapper = new WatchedResolver($resolver, self::noticeConnection(...));
 			}
-			Model::setConnectionResolver(self::$wrapper);
+			Model::setConnectionResolver($this->wrapper);
 		}
 	}
 
 	/** Whether something may have been unserialized for this job while nobody was watching. */
 	public static function hasGap(Job $queued): bool
 	{
-		return !self::$isOn || isset(self::$unwatched[$queued]);
+		$watcher = self::active();
+		return $watcher === null || isset($watcher->unwatched[$queued]);
 	}
 
 	/** Keeps the reload's own restorations out of the records. */
 	public static function ignoring(Closure $reload): void
 	{
-		$wasPaused = self::$isPaused;
-		self::$isPaused = true;
+		$watcher = self::active();
+		if ($watcher === null) {
+			$reload();
+			return;
+		}
+		$wasPaused = $watcher->isPaused;
+		$watcher->isPaused = true;
 		try {
 			$reload();
 		} finally {
-			self::$isPaused = $wasPaused;
+			$watcher->isPaused = $wasPaused;
 		}
 	}
 
+	/** Notices a query. */
+	public function __invoke(Connection $db): void
+	{
+		if (!$this->expectsQuery) {
+			$this->look($db);
+		}
+		$this->expectsQuery = false;
+	}
+
+	/** A wrapper can outlast its watch, because the application may keep it. */
 	private static function noticeConnection(Connection $db): void
 	{
-		self::$expectsQuery = true;
-		self::look($db);
+		$watcher = self::active();
+		if ($watcher !== null) {
+			$watcher->expectsQuery = true;
+			$watcher->look($db);
+		}
 	}
 
-	private static function noticeQuery(Connection $db): void
+	/** Not the container's, because a job can boot a second application, which has its own. */
+	private static function active(): ?self
 	{
-		if (!self::$expectsQuery) {
-			self::look($db);
-		}
-		self::$expectsQuery = false;
+		$hook = QueryHooks::$active[self::class] ?? null;
+		return $hook instanceof self ? $hook : null;
 	}
 
 	/** Every job passes here, with or without a lock, so it reads as little of the stack as it can. */
-	private static function look(Connection $db): void
+	private function look(Connection $db): void
 	{
-		if (self::$isPaused || !self::$isOn || self::isInRecordedOwner()) {
+		if ($this->isPaused || $this->isInRecordedOwner()) {
 			return;
 		}
-		if (--self::$usesLeft <= 0 && self::stopIfAtWork()) {
+		if (--$this->usesLeft <= 0 && $this->stopIfAtWork()) {
 			return;
 		}
 		// Arguments make a backtrace three times as expensive. A job's first use is often like that of the last job.
-		$isFirst = self::$usesLeft === self::FIRST_CHECK - 1;
-		if (!$isFirst || !self::$beganWithRestoration) {
+		$isFirst = $this->usesLeft === self::FIRST_CHECK - 1;
+		if (!$isFirst || !$this->beganWithRestoration) {
 			$methods = array_column(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, self::DEPTH), 'function');
 			if (!self::isRestoring($methods)) {
 				// A lazy load only matters after an eager one.
@@ -149,10 +175,10 @@ final class Watcher
 				return;
 			}
 		}
-		$isRecorded = self::record(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, self::DEPTH), $db)
-			?? self::record(debug_backtrace(), $db);
+		$isRecorded = $this->record(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, self::DEPTH), $db)
+			?? $this->record(debug_backtrace(), $db);
 		if ($isFirst) {
-			self::$beganWithRestoration = (bool) $isRecorded;
+			$this->beganWithRestoration = (bool) $isRecorded;
 		}
 	}
 
@@ -162,19 +188,19 @@ final class Watcher
 		return array_intersect_key(self::RESTORING, array_flip($methods)) !== [];
 	}
 
-	private static function isInRecordedOwner(): bool
+	private function isInRecordedOwner(): bool
 	{
-		$owner = self::$recorded === null ? null : self::$recorded[0]->get();
+		$owner = $this->recorded === null ? null : $this->recorded[0]->get();
 		$variables = (array) $owner;
-		$last = self::$recorded[1] ?? 0;
+		$last = $this->recorded[1] ?? 0;
 		// Laravel assigns the variables one after the other. One without a type can be null again afterwards, so we
 		// only rely on it in a job, which then gets its entry in the queue.
 		$isRestoring = !array_key_exists($last, $variables)
 			|| ($variables[$last] === null && array_key_exists('job', $variables) && $variables['job'] === null);
-		if ($owner !== null && $isRestoring && self::$skipsLeft-- > 0) {
+		if ($owner !== null && $isRestoring && $this->skipsLeft-- > 0) {
 			return true;
 		}
-		self::$recorded = null;
+		$this->recorded = null;
 		return false;
 	}
 
@@ -182,7 +208,7 @@ final class Watcher
 	 * @param list<array<string, mixed>> $frames
 	 * @return bool|null whether a restoration is running, or null if it is and the frames do not reach its job
 	 */
-	private static function record(array $frames, Connection $db): ?bool
+	private function record(array $frames, Connection $db): ?bool
 	{
 		$identifier = null;
 		$restorer = null;
@@ -200,8 +226,8 @@ final class Watcher
 				$restorer = $object !== null && Restorer::is($object) ? $object : $restorer;
 			} elseif ($identifier !== null && $method === 'fire' && $object instanceof Job) {
 				$seen = Restorations::of($object);
-				self::$recorded = $seen->add($object, $identifier, $restorer, $owners, $db, $isInMiddleware);
-				self::$skipsLeft = self::MAX_SKIPS;
+				$this->recorded = $seen->add($object, $identifier, $restorer, $owners, $db, $isInMiddleware);
+				$this->skipsLeft = self::MAX_SKIPS;
 				return true;
 			} elseif ($object !== null && self::isUnserializing($object, $method)) {
 				$owners[] = [$object, $frame['args'] ?? []];
@@ -219,37 +245,37 @@ final class Watcher
 	}
 
 	/** A job can run inside the middleware of another one, so all running jobs must have passed their middleware. */
-	private static function stopIfAtWork(): bool
+	private function stopIfAtWork(): bool
 	{
-		self::$usesLeft = self::NEXT_CHECK;
+		$this->usesLeft = self::NEXT_CHECK;
 		$frames = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS);
-		$methods = array_column($frames, 'function');
 		$jobs = [];
-		$unfinished = 0;
-		foreach (array_keys($methods, 'fire', true) as $at) {
-			if (($frames[$at]['object'] ?? null) instanceof Job) {
+		$unfinished = $atWork = $pipelines = 0;
+		$isRestoring = false;
+		foreach (array_column($frames, 'function') as $at => $method) {
+			if (!isset(self::TELLING[$method])) {
+				continue;
+			}
+			if ($method === 'fire' && ($frames[$at]['object'] ?? null) instanceof Job) {
 				$jobs[] = $frames[$at]['object'];
 				$unfinished += (int) !self::isDone($frames[$at]['object']);
 			}
-		}
-		$atWork = 0;
-		foreach (array_keys($methods, 'dispatchNow', true) as $at) {
 			// Middleware can use the bus too.
-			$atWork += (int) (($frames[$at + 1]['object'] ?? null) instanceof CallQueuedHandler);
+			$caller = $frames[$at + 1]['object'] ?? null;
+			$atWork += (int) ($method === 'dispatchNow' && $caller instanceof CallQueuedHandler);
+			$pipelines += (int) ($method === 'dispatchThroughMiddleware');
+			$isRestoring = $isRestoring || isset(self::RESTORING[$method]);
 		}
-		$isRestoring = self::isRestoring($methods);
-		$isInMiddleware = count(array_keys($methods, 'dispatchThroughMiddleware', true)) > $atWork;
+		$isInMiddleware = $pipelines > $atWork;
 		// Neither a job that unserializes in a loop nor a handler of the application's own is watched for ever.
 		$isNeeded = $unfinished > $atWork
-			? $isRestoring || $isInMiddleware || --self::$checksLeft > 0
-			: $isRestoring && --self::$checksLeft > 0;
+			? $isRestoring || $isInMiddleware || --$this->checksLeft > 0
+			: $isRestoring && --$this->checksLeft > 0;
 		if ($isNeeded) {
 			return false;
 		}
-		self::$isOn = false;
-		self::$unwatched ??= new WeakMap();
 		foreach ($jobs as $queued) {
-			self::$unwatched[$queued] = true;
+			$this->unwatched[$queued] = true;
 		}
 		unset(QueryHooks::$active[self::class]);
 		$resolver = Model::getConnectionResolver();

@@ -4,7 +4,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Support;
 
-use Closure;
 use Illuminate\Database\Connection;
 
 /**
@@ -14,6 +13,6 @@ use Illuminate\Database\Connection;
  */
 final class QueryHooks
 {
-	/** @var array<class-string, Closure(Connection, string): void> by their owners, which also remove them */
+	/** @var array<class-string, callable(Connection, string): void> by their owners, which also remove them */
 	public static array $active = [];
 }
