@@ -30,7 +30,7 @@ final class Origin
 	/** @var WeakMap<Job, array<string, self>>|null */
 	private static ?WeakMap $jobs = null;
 
-	/** @var WeakMap<Connection, int>|null when a statement has last switched each */
+	/** @var WeakMap<Connection, int>|null the watched connections: when a statement has last switched each, or 0 */
 	private static ?WeakMap $switches = null;
 
 	/** The job has switched elsewhere under this name, even if it has come back since. */
@@ -135,6 +135,7 @@ final class Origin
 		$hasSwitched = (self::$switches[$db] ?? 0) !== $this->state[3];
 		if ($hasSwitched && $this->schema !== null && self::ask($db, $this->schema[0]) === $this->schema) {
 			// The database says that those statements have changed nothing.
+			self::watch($db);
 			self::$switches?->offsetSet($db, $this->state[3]);
 		}
 		return self::stateOf($db) === $this->state && ($isRestored || !$this->wasLeft);
@@ -160,9 +161,9 @@ final class Origin
 
 	private static function watch(Connection $db): void
 	{
-		static $watched = new WeakMap();
-		if (!isset($watched[$db])) {
-			$watched[$db] = true;
+		self::$switches ??= new WeakMap();
+		if (!isset(self::$switches[$db])) {
+			self::$switches[$db] = 0;
 			$db->beforeExecuting(self::beforeStatement(...));
 		}
 	}
@@ -182,8 +183,7 @@ final class Origin
 				$origin->schema ??= self::ask($db, $db->getDriverName() === 'pgsql' ? $path : 'select database()');
 			}
 		}
-		self::$switches ??= new WeakMap();
-		self::$switches[$db] = (int) hrtime(true);
+		self::$switches?->offsetSet($db, (int) hrtime(true));
 	}
 
 	/** @return array{string, string}|null as $schema. The application's query log and listeners do not see it */

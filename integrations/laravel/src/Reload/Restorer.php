@@ -9,8 +9,8 @@ use Illuminate\Contracts\Database\ModelIdentifier;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Queue\SerializesAndRestoresModelIdentifiers;
-use ReflectionClass;
 use ReflectionMethod;
+use ReflectionProperty;
 
 /**
  * Calls the methods with which Laravel queues and restores models. An object can override each of them.
@@ -30,9 +30,6 @@ final class Restorer
 	/** @var array<string, array<string, bool>> the results of overrides(), by class and first method */
 	private static array $overrides = [];
 
-	/** @var array<string, array<string, bool>> by class: its properties, as serialize() spells them */
-	private static array $variables = [];
-
 	public static function is(object $object): bool
 	{
 		return method_exists($object, 'restoreModel') && method_exists($object, 'restoreCollection');
@@ -41,14 +38,14 @@ final class Restorer
 	/** Whether Laravel restores this entry of the object's data. The class may have changed since the dispatch. */
 	public static function has(object $object, int|string $variable): bool
 	{
-		if (!isset(self::$variables[$class = $object::class])) {
-			self::$variables[$class] = [];
-			foreach ((new ReflectionClass($object))->getProperties() as $property) {
-				$scope = $property->isPrivate() ? "\0$class\0" : ($property->isProtected() ? "\0*\0" : '');
-				self::$variables[$class][$scope . $property->name] = !$property->isStatic();
-			}
+		// serialize() puts the scope of a private or protected property before its name.
+		$parts = explode("\0", (string) $variable);
+		if (!property_exists($class = $object::class, $name = end($parts))) {
+			return false;
 		}
-		return self::$variables[$class][$variable] ?? false;
+		$property = new ReflectionProperty($class, $name);
+		$scope = $property->isPrivate() ? "\0$class\0" : ($property->isProtected() ? "\0*\0" : '');
+		return !$property->isStatic() && $variable === $scope . $name;
 	}
 
 	/** Whether Laravel alone serializes the object, and so never keeps a snapshot directly in one of its variables. */
