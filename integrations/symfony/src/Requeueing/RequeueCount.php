@@ -29,7 +29,7 @@ enum RequeueCount: string
 
 	public function of(Envelope $envelope): int
 	{
-		// Workers of 1.9.3 count in a ContentionStamp.
+		// Messages of 1.9.3 count in a ContentionStamp. Without that count, dropIfHeld would drop a requeued one.
 		$count = $this === self::Contention ? $envelope->last(ContentionStamp::class)->count ?? 0 : 0;
 		foreach (array_filter($envelope->all(ErrorDetailsStamp::class), $this->isIn(...)) as $stamp) {
 			$count += (int) $stamp->getExceptionCode();
