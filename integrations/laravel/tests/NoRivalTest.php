@@ -15,7 +15,7 @@ use Illuminate\Support\Facades\Redis;
 use Illuminate\Support\Facades\Route;
 use PHPUnit\Framework\AssertionFailedError;
 use PHPUnit\Framework\Attributes\TestWith;
-use RedisLock\Laravel\Cache\Fences;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Tests\NoRival\Differences;
 use RedisLock\Laravel\Tests\NoRival\Locks;
 use RedisLock\Laravel\Tests\NoRival\Neighbor;
@@ -26,7 +26,6 @@ use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
 use RedisServer;
-use ReflectionProperty;
 use Throwable;
 
 /**
@@ -122,10 +121,8 @@ final class NoRivalTest extends DatabaseTestCase
 			}
 			$this->lockServer->restart();
 			// Do now what the renewal thread would do ten seconds later, so that the holder learns of the loss.
-			foreach ((new ReflectionProperty(Fences::class, 'locks'))->getValue() ?? [] as $held) {
-				foreach ($held as $lock) {
-					$this->losses += $lock->renew() ? 0 : 1;
-				}
+			foreach (RunningLock::all() as $running) {
+				$this->losses += $running->lock->renew() ? 0 : 1;
 			}
 		}));
 	}

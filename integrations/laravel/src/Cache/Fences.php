@@ -11,16 +11,16 @@ use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Config\Extension;
 use RedisLock\Laravel\Config\Settings;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\LostException;
 use RedisLock\Mutex;
 use RedisLock\Pdo\Table\Claim;
-use RedisLock\Semaphore;
 use Throwable;
 use WeakMap;
 
 /**
- * The locks of the jobs that are running in this process. They are kept beside the job and not in it, so that they are
- * never serialized with it.
+ * Finds the locks of a job among the running ones, and gives them back. They are kept beside the job and not in it, so
+ * that they are never serialized with it.
  *
  * @internal
  */
@@ -29,24 +29,15 @@ final class Fences
 	/** Instead of the name of a lock, for a test of a job whose middleware does not say it. */
 	private const ANY = '';
 
-	/** @var WeakMap<object, array<string, Mutex|LocalFence>>|null job => name => lock, the innermost last */
-	private static ?WeakMap $locks = null;
+	/** @var WeakMap<object, array<string, RunningLock>>|null job => name => what withFence() has given. Nothing ends those */
+	private static ?WeakMap $given = null;
 
-	/** @var WeakMap<Mutex|LocalFence, Claim|array{?string, ?string}>|null until a lock has a claim: its prefixes */
-	private static ?WeakMap $claims = null;
-
-	/**
-	 * Before the lock is taken, so that there is no moment in which it is held and nobody knows it.
-	 *
-	 * @param string|null $prefix with $tenant, as for a Claim
-	 */
-	public static function add(object $job, string $name, Mutex|LocalFence $lock, ?string $prefix, ?string $tenant): void
+	/** What a test has given is over when the middleware takes the lock. */
+	public static function takeBack(object $job, string $name): void
 	{
-		self::$claims ??= new WeakMap();
-		self::$claims[$lock] = [$prefix, $tenant];
-		self::$locks ??= new WeakMap();
-		// What a test has given is over.
-		self::$locks[$job] = array_diff_key(self::$locks[$job] ?? [], [self::ANY => null, $name => null]) + [$name => $lock];
+		if (isset(self::$given[$job])) {
+			self::$given[$job] = array_diff_key(self::$given[$job], [self::ANY => null, $name => null]);
+		}
 	}
 
 	/**
@@ -56,40 +47,22 @@ final class Fences
 	 */
 	public static function give(object $job, ?string $name, ?int $fence, array $limits): void
 	{
-		self::$locks ??= new WeakMap();
+		self::$given ??= new WeakMap();
 		foreach ($name === null ? array_keys($limits) ?: [self::ANY] : [$name] as $one) {
 			$lock = new LocalFence(new ArrayStore(), (string) $one, Extension::MAX_TTL, $limits[$one] ?? null, $fence);
-			$lock->isGiven = true;
 			$lock->acquire();
-			self::$locks[$job] = [$one => $lock] + (self::$locks[$job] ?? []);
+			self::$given[$job] = [$one => new RunningLock((string) $one, $lock, $limits[$one] ?? null)] + (self::$given[$job] ?? []);
 		}
 	}
 
 	/** For a test that calls handle() itself: the claim that withFence() has given, or else a new one. */
 	public static function inTest(object $job, string $name): Claim
 	{
-		$lock = self::$locks[$job][$name] ?? new LocalFence(new ArrayStore(), $name, Extension::MAX_TTL);
-		if ($lock->fence() === null) {
-			$lock->acquire();
+		$running = self::ownLocks($job)[$name] ?? new RunningLock($name, new LocalFence(new ArrayStore(), $name, Extension::MAX_TTL));
+		if ($running->lock->fence() === null) {
+			$running->lock->acquire();
 		}
-		return self::claim($lock, $name);
-	}
-
-	/** Ends what add() has begun. */
-	public static function remove(object $job, string $name): void
-	{
-		$locks = self::$locks[$job] ?? [];
-		$claim = isset($locks[$name]) ? self::$claims[$locks[$name]] ?? null : null;
-		if ($claim instanceof Claim) {
-			// Its stack trace leads back to the lock, and would keep that and a database connection alive.
-			$claim->refusal = null;
-		}
-		unset($locks[$name]);
-		if ($locks === []) {
-			unset(self::$locks[$job]);
-		} else {
-			self::$locks[$job] = $locks;
-		}
+		return self::claim($running);
 	}
 
 	/**
@@ -144,6 +117,11 @@ final class Fences
 	/** @throws LogicException if the job has no such lock now */
 	public static function of(object $job, ?string $name): Mutex|LocalFence
 	{
+		return self::find($job, $name)->lock;
+	}
+
+	private static function find(object $job, ?string $name): RunningLock
+	{
 		$locks = self::locksOf($job);
 		if ($name !== null) {
 			return $locks[$name] ?? $locks[self::ANY] ?? throw new LogicException(sprintf(
@@ -176,48 +154,43 @@ final class Fences
 	 */
 	public static function exclusive(object $job): array
 	{
-		$locks = array_filter(self::locksOf($job), static fn (Mutex|LocalFence $lock) => !self::isShared($lock));
+		$locks = array_filter(self::locksOf($job), static fn (RunningLock $running) => $running->limit === null);
 		$locks !== [] || throw new LogicException(sprintf(
 			'%s has no fencing token for the database. Add the Fenced middleware without atMost(), and use the token '
 				. 'only while handle() runs. In a test that calls handle() directly, call withFence() first',
 			$job::class,
 		));
-		return array_map(self::claim(...), $locks, array_map(strval(...), array_keys($locks)));
+		return array_map(self::claim(...), array_values($locks));
 	}
 
 	/** The same object for as long as the job has the lock, so that a connection claims only once. */
-	public static function claim(Mutex|LocalFence $lock, string $name): Claim
+	public static function claim(RunningLock $running): Claim
 	{
-		self::$claims ??= new WeakMap();
-		$known = self::$claims[$lock] ?? [null, null];
-		if ($known instanceof Claim) {
-			return $known;
+		if ($running->claim !== null) {
+			return $running->claim;
 		}
-		[$prefix, $tenant] = $known;
+		[$name, $lock, $prefix] = [$running->name, $running->lock, $running->prefix];
 		if ($lock instanceof LocalFence) {
 			// Rows of their own, so that the fences of a laptop's clock and those of Redis never refuse each other.
 			$name .= $lock->store instanceof ArrayStore ? '' : ' (local)';
 			$prefix ??= Settings::isOn('fence_by_prefix') ? (string) ($lock->store->getPrefix() ?: config('cache.prefix')) : null;
 		}
-		return self::$claims[$lock] = new Claim($name, (int) $lock->fence(), $prefix, $tenant);
+		return $running->claim = new Claim($name, (int) $lock->fence(), $prefix, $running->tenant);
 	}
 
 	/** The fencing token with which the job began. A lock that was acquired again after a loss has a later one. */
-	public static function token(Mutex|LocalFence $lock): int
+	public static function token(object $job, ?string $name): int
 	{
-		$claim = self::$claims[$lock] ?? null;
-		return $claim instanceof Claim ? $claim->fence : (int) $lock->fence();
+		$running = self::find($job, $name);
+		return $running->claim->fence ?? (int) $running->lock->fence();
 	}
 
 	/** The job of this process that has the lock. Permits do not count, because they block no Cache::lock(). */
 	public static function holder(string $name): ?object
 	{
-		foreach (self::$locks ?? [] as $job => $locks) {
-			$lock = $locks[$name] ?? null;
-			// Skip a lock from withFence(), because it blocks nobody, and its job may be left over from an earlier test.
-			$isGiven = $lock instanceof LocalFence && $lock->isGiven;
-			if ($lock !== null && !$isGiven && !self::isShared($lock) && $lock->isHeld()) {
-				return $job;
+		foreach (RunningLock::all() as $running) {
+			if ($running->name === $name && $running->limit === null && $running->lock->isHeld()) {
+				return $running->holder;
 			}
 		}
 		return null;
@@ -226,35 +199,32 @@ final class Fences
 	/** For a job that has run too long: its worker is about to end without any `finally`. */
 	public static function releaseAll(): void
 	{
-		foreach (self::$locks ?? [] as $locks) {
-			foreach ($locks as $name => $lock) {
-				// Not one that the job is still waiting for.
-				if ($lock->isHeld()) {
-					self::giveBack($lock, (string) $name);
-				}
+		foreach (RunningLock::all() as $running) {
+			// Not one that the job is still waiting for.
+			if ($running->lock->isHeld()) {
+				self::giveBack($running->lock, $running->name);
 			}
 		}
 	}
 
-	/** With Fenced::atMost(). */
-	private static function isShared(Mutex|LocalFence $lock): bool
-	{
-		return $lock instanceof Semaphore || $lock instanceof LocalFence && $lock->isShared;
-	}
-
-	/** @return array<string, Mutex|LocalFence> */
+	/** @return array<string, RunningLock> */
 	private static function locksOf(object $job): array
 	{
-		if (isset(self::$locks[$job])) {
-			return self::$locks[$job];
-		}
+		$locks = self::ownLocks($job);
 		// An event listener in the queue: the middleware has seen the job that calls it.
-		foreach (self::$locks ?? [] as $caller => $locks) {
-			if ($caller instanceof CallQueuedListener && $job instanceof $caller->class) {
-				return $locks;
+		foreach ($locks === [] ? RunningLock::all() : [] as $running) {
+			if ($running->holder instanceof CallQueuedListener && $job instanceof $running->holder->class) {
+				return self::ownLocks($running->holder);
 			}
 		}
-		return [];
+		return $locks;
+	}
+
+	/** @return array<string, RunningLock> by name, the innermost last */
+	private static function ownLocks(object $job): array
+	{
+		$own = array_filter(RunningLock::all(), static fn (RunningLock $running) => $running->holder === $job);
+		return (self::$given[$job] ?? []) + array_column($own, null, 'name');
 	}
 
 	private static function whyExpired(float $worked, float $lease, string $work): string

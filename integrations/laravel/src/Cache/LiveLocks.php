@@ -17,6 +17,9 @@ final class LiveLocks
 {
 	private const OVERLAP_PREFIX = 'laravel-queue-overlap:';
 
+	/** @var array<int, LiveLock> Out of memory, PHP frees what only the stack has, before the polyfill can release it. */
+	public array $inCall = [];
+
 	/** @var WeakMap<LiveLock, bool> whether to give it back before the worker ends */
 	private WeakMap $locks;
 

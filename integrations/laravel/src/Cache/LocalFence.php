@@ -9,6 +9,7 @@ use Illuminate\Cache\FileStore;
 use Illuminate\Cache\Lock as BaseLock;
 use Illuminate\Contracts\Cache\Lock as LockContract;
 use RedisLock\Common\Support\Host;
+use RedisLock\Laravel\Running\LocalLock;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use ReflectionMethod;
 
@@ -18,7 +19,7 @@ use ReflectionMethod;
  *
  * @internal
  */
-final class LocalFence
+final class LocalFence implements LocalLock
 {
 	/** @var list<string> one for each job that may run at the same time */
 	private readonly array $names;
@@ -28,16 +29,9 @@ final class LocalFence
 	/** @var array{name: string, pid: int, since: float, until: int}|null of a lock that is no ArrayLock, while we have it */
 	private ?array $held = null;
 
-	/** Several jobs can hold it at the same time, as a Semaphore. */
-	public readonly bool $isShared;
-
-	/** Whether withFence() has created this lock, in a store that nothing else uses. */
-	public bool $isGiven = false;
-
 	/** @param int|null $fence the one that it has; null: a new one when it is acquired */
 	public function __construct(public readonly BaseArrayStore|FileStore|DatabaseStore $store, string $name, private readonly float $lease, ?int $limit = null, private ?int $fence = null)
 	{
-		$this->isShared = $limit !== null;
 		// That store has a text column of 255 characters, and takes a refused name for a held lock.
 		$name = $store instanceof DatabaseStore && !preg_match('/^[^\0]{1,190}$/uD', $name) ? hash('sha256', $name) : $name;
 		$this->names = $limit === null ? [$name] : array_map(static fn (int $number) => "$name:$number", range(1, $limit));

@@ -58,9 +58,6 @@ final class Lock extends BaseLock implements FollowedLock, LiveLock
 	/** These take a lock without a callback, and release it in a finally block. */
 	private const RELEASE_IN_FINALLY = [StartSession::class, WithoutOverlapping::class];
 
-	/** @var array<int, self> Out of memory, PHP frees what only the stack has, before the polyfill can release it. */
-	private static array $running = [];
-
 	private \RedisLock $mutex;
 
 	/** The mutex has autoRelease, because exit() and a fatal error skip the finally block that releases it. */
@@ -478,7 +475,7 @@ final class Lock extends BaseLock implements FollowedLock, LiveLock
 		// A subclass of the middleware may have its own copy of the method.
 		$this->isSession = str_starts_with($this->name, 'session:') && is_a($caller, StartSession::class, true);
 		try {
-			self::$running[spl_object_id($this)] = $this;
+			$this->context->liveLocks->inCall[spl_object_id($this)] = $this;
 			try {
 				// As Uninterrupted::run(), without the cost of a closure.
 			} finally {
@@ -495,7 +492,7 @@ final class Lock extends BaseLock implements FollowedLock, LiveLock
 					. "waiting for $timeout seconds",
 			));
 		} finally {
-			unset(self::$running[spl_object_id($this)]);
+			unset($this->context->liveLocks->inCall[spl_object_id($this)]);
 			try {
 				if ($held && $releases) {
 					$this->mutex->release($this->context->confirmRelease);

@@ -90,7 +90,7 @@ final class Callback
 				return $this();
 			});
 		} catch (NotAcquiredException | FailureException $problem) {
-			Callbacks::warnOfInnerLock($this->label, $run->claim, $problem, Reporter::warn(...));
+			Callbacks::warnOfInnerLock($this->label, $run->running->claim, $problem, Reporter::warn(...));
 			throw $problem;
 		}
 	}

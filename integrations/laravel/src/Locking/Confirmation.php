@@ -4,12 +4,10 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Locking;
 
-use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\FailureException;
-use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
-use RedisLock\Mutex;
-use WeakMap;
+use RedisLock\Laravel\Running\LocalLock;
+use RedisLock\Laravel\Running\RunningLock;
 
 /**
  * Asks Redis whether a lock is still ours. The lock object alone only learns of a takeover at its next renewal.
@@ -24,33 +22,36 @@ final class Confirmation
 	/** After a failure, so that a stalled Redis does not delay each write by a timeout. */
 	private const PAUSE_SECONDS = 5;
 
-	/** @var WeakMap<Mutex, float>|null */
-	private static ?WeakMap $pausedUntil = null;
+	private float $pausedUntil = 0.0;
+
+	public function __construct(private readonly RunningLock $running)
+	{
+	}
 
 	/**
 	 * After a loss, it is a checkpoint. That spares catch blocks, which may still add a line to their own log.
 	 *
 	 * @return bool whether the work may go on
 	 */
-	public static function of(Mutex|LocalFence $lock, ?Reacquisition $reacquisition): bool
+	public function mayGoOn(): bool
 	{
-		if (self::isHeld($lock) || $reacquisition?->mayGoOn()) {
+		if ($this->isHeld() || $this->running->reacquisition?->mayGoOn()) {
 			return true;
 		}
 		Checkpoints::reach();
 		return false;
 	}
 
-	private static function isHeld(Mutex|LocalFence $lock): bool
+	private function isHeld(): bool
 	{
-		if ($lock instanceof LocalFence || hrtime(true) / 1e9 < (self::$pausedUntil[$lock] ?? 0)) {
+		$lock = $this->running->lock;
+		if ($lock instanceof LocalLock || hrtime(true) / 1e9 < $this->pausedUntil) {
 			return $lock->isHeld();
 		}
 		try {
 			return $lock->renew(self::TTL);
 		} catch (FailureException) {
-			self::$pausedUntil ??= new WeakMap();
-			self::$pausedUntil[$lock] = hrtime(true) / 1e9 + self::PAUSE_SECONDS;
+			$this->pausedUntil = hrtime(true) / 1e9 + self::PAUSE_SECONDS;
 			return $lock->isHeld();
 		}
 	}

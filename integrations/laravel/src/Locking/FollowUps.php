@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Locking;
 
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Queue\WorkerOptions;
+use RedisLock\Laravel\Running\RunningLock;
 use Throwable;
 
 /**
@@ -16,23 +17,15 @@ use Throwable;
  */
 final class FollowUps
 {
-	/** @var array<int, Terms> those of the held locks, by object ID */
-	private array $held = [];
-
 	/** @var list<SyncJob> */
 	private array $jobs = [];
 
 	private bool $isRunning = false;
 
-	public function afterAcquire(Terms $terms): void
-	{
-		$this->held[spl_object_id($terms)] = $terms;
-	}
-
 	public function callerHolds(Terms $terms): bool
 	{
-		$isSame = static fn (Terms $one): bool => $one->name === $terms->name && $one->limit === $terms->limit;
-		return array_filter($this->held, $isSame) !== [];
+		$isSame = static fn (RunningLock $one): bool => $one->name === $terms->name && $one->limit === $terms->limit;
+		return array_filter(self::held(), $isSame) !== [];
 	}
 
 	public function add(SyncJob $job): void
@@ -44,10 +37,9 @@ final class FollowUps
 	}
 
 	/** Runs the jobs if this was the last lock, and then throws the first of their exceptions. */
-	public function afterRelease(Terms $terms): void
+	public function afterRelease(): void
 	{
-		unset($this->held[spl_object_id($terms)]);
-		if ($this->held !== [] || $this->isRunning) {
+		if (self::held() !== [] || $this->isRunning) {
 			return;
 		}
 		$this->isRunning = true;
@@ -63,5 +55,11 @@ final class FollowUps
 		if ($failure !== null) {
 			throw $failure;
 		}
+	}
+
+	/** @return array<RunningLock> */
+	private static function held(): array
+	{
+		return array_filter(RunningLock::all(), static fn (RunningLock $one): bool => $one->acquiredAt !== null);
 	}
 }

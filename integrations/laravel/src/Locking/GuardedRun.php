@@ -4,23 +4,26 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Locking;
 
 use Closure;
-use RedisLock\Common\Retry\Reacquisition;
+use Illuminate\Queue\TimeoutExceededException;
 use RedisLock\Common\Support\Printable;
 use RedisLock\GuardedMutex;
-use RedisLock\Laravel\Cache\LocalFence;
-use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Checkpoint\Hooks;
 use RedisLock\Laravel\Checkpoint\RedisConnections;
+use RedisLock\Laravel\Checkpoint\SafePoint;
+use RedisLock\Laravel\Checkpoint\Transactions;
 use RedisLock\Laravel\Checkpoint\WorkerProcess;
+use RedisLock\Laravel\Running\Guard;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\LostException;
+use Throwable;
 
 /**
  * One run of work under a lock. If the lock is lost, it stops the work without harming what the process does next.
  *
  * @internal
  */
-final class GuardedRun
+final class GuardedRun implements Guard
 {
 	/** Whether a LostException for this lock was thrown into the work. */
 	public bool $stopped = false;
@@ -28,10 +31,24 @@ final class GuardedRun
 	/** If the work lost its lock and could not have been interrupted, the reason. */
 	public ?string $whyNotInterrupted = null;
 
+	/** The first exception that a checkpoint threw into the work. */
+	private ?LostException $thrown = null;
+
+	private bool $interruptionHandled = false;
+
+	private bool $mayBeInterrupted = false;
+
+	private float $loginEvery = INF;
+
+	private float $loginAt = INF;
+
+	/** @var array<string, int> the transaction levels before the work */
+	private array $levels = [];
+
 	/** @param WorkerProcess|null $worker null if the work does not run in a worker of its own */
 	public function __construct(
-		private readonly GuardedMutex|LocalFence $lock,
-		private readonly string $name,
+		private readonly GuardedMutex $lock,
+		private readonly RunningLock $running,
 		private readonly Work $work,
 		private readonly ?WorkerProcess $worker = null,
 	) {
@@ -39,37 +56,137 @@ final class GuardedRun
 
 	/**
 	 * @param float $grace seconds in which to reach a checkpoint after a loss; INF: never interrupt
-	 * @param float $loginEvery as for Checkpoints
-	 * @param Reacquisition|null $reacquisition null: any loss stops the work
+	 * @param float $loginEvery seconds between two refreshes of a rotating password; INF: there is none
 	 */
-	public function run(Closure $code, float $grace, float $loginEvery, ?Reacquisition $reacquisition = null): mixed
+	public function run(Closure $code, float $grace, float $loginEvery): mixed
 	{
-		if ($this->lock instanceof LocalFence) {
-			return $code();
-		}
 		Hooks::beforeJob();
-		$levels = DatabaseConnections::transactionLevels();
-		$checkpoints = new Checkpoints($this->lock, $loginEvery, $levels, $this->work->isSettled(...), $reacquisition);
+		$this->levels = DatabaseConnections::transactionLevels();
+		$this->loginEvery = $loginEvery;
+		$this->loginAt = hrtime(true) / 1e9 + $loginEvery;
 		$returned = [];
 		$lost = null;
 		$call = static function () use ($code, &$returned): void {
 			$returned = [$code()];
 		};
 		try {
-			$checkpoints->guard($call, $this->worker === null ? INF : $grace);
+			$this->guard($call, $this->worker === null ? INF : $grace);
 		} catch (LostException $lost) {
 			// Work that had finished undisturbed must not run again.
 			if ($returned === []) {
 				throw $lost;
 			}
 		} finally {
+			$thrown = $this->thrown;
+			// Its stack trace leads back here, and would keep the work alive.
+			$this->thrown = null;
 			$interrupted = $this->lock->wasInterrupted();
-			$this->stopped = $interrupted || $checkpoints->thrown !== null;
+			$this->stopped = $interrupted || $thrown !== null;
 			$this->whyNotInterrupted = $interrupted ? null : $this->obstacleToInterruption($grace);
-			$this->cleanUp($interrupted, $returned === [], $levels);
+			$this->cleanUp($interrupted, $returned === []);
 		}
-		$this->failIfSwallowed($checkpoints->thrown ?? $lost);
+		$this->failIfSwallowed($thrown ?? $lost);
 		return $returned[0] ?? null;
+	}
+
+	public function checkpoint(bool $atCommit): void
+	{
+		if ($atCommit && $this->work->isSettled()) {
+			// Let a settled job commit. No retry may come to redo its work, and the transaction may hold the queue's
+			// own writes.
+			return;
+		}
+		if (!$this->isLost()) {
+			$this->refreshLogin();
+		} elseif (!$this->running->reacquisition?->mayGoOn($this->mayBeInterrupted)) {
+			$this->stopIfSafe();
+		}
+	}
+
+	public function handleInterruption(): void
+	{
+		if (!$this->interruptionHandled && $this->lock->wasInterrupted()) {
+			$this->interruptionHandled = true;
+			$cause = new LostException('The job lost its lock and was interrupted during this transaction');
+			Transactions::markRollbackOnly($this->levels, $cause);
+			// Reset Redis now, because catch blocks, inner middleware and a nested job's failed() use the cache before
+			// the worker exits.
+			RedisConnections::reset(interrupted: true);
+		}
+	}
+
+	/** SafePoint looks for this method on the call stack. */
+	private function guard(Closure $job, float $grace): void
+	{
+		$this->running->guard = $this;
+		$this->mayBeInterrupted = $grace < INF;
+		$reacquisition = $this->running->reacquisition;
+		try {
+			// The lock may already be lost, and guard() would then not even start a job that has no rival.
+			if (!$this->lock->isHeld() && $reacquisition?->mayGoOn($grace < INF) && !$this->lock->isHeld()) {
+				$job();
+			} else {
+				$this->lock->guard($job, $grace);
+			}
+		} finally {
+			$this->running->guard = null;
+			Transactions::afterJob();
+		}
+	}
+
+	/**
+	 * Whether the lock is lost. It does not use checkpoint(), because the polyfill's stays silent for a second after it
+	 * has thrown, even if we discard the exception.
+	 */
+	private function isLost(): bool
+	{
+		try {
+			$this->lock->assertHeld();
+			return false;
+		} catch (LostException) {
+			return true;
+		}
+	}
+
+	/**
+	 * Throws if the job can be stopped here. The stack is only inspected after a loss, which keeps checkpoints cheap.
+	 */
+	private function stopIfSafe(): void
+	{
+		$point = Transactions::mustFinish() ? null : SafePoint::find($this);
+		if ($point === null) {
+			return;
+		}
+		try {
+			$this->lock->checkpoint(inDestructor: true);
+		} catch (LostException $lost) {
+			$this->thrown ??= $lost;
+			$this->running->reacquisition?->end();
+			$point->discardPipelines();
+			Transactions::markRollbackOnly($this->levels, $lost);
+			throw $lost;
+		}
+	}
+
+	/**
+	 * Renews the lock from time to time, to give the renewal thread a current password. That thread cannot run the
+	 * login callback itself.
+	 */
+	private function refreshLogin(): void
+	{
+		if (hrtime(true) / 1e9 < $this->loginAt) {
+			return;
+		}
+		$this->loginAt = hrtime(true) / 1e9 + $this->loginEvery;
+		try {
+			$this->lock->renew();
+		} catch (Throwable $problem) {
+			if ($problem instanceof LostException || $problem instanceof TimeoutExceededException) {
+				throw $problem;
+			}
+			// The previous password may still be valid.
+			report($problem);
+		}
 	}
 
 	private function obstacleToInterruption(float $grace): ?string
@@ -86,15 +203,14 @@ final class GuardedRun
 		};
 	}
 
-	/** @param array<string, int> $levels the transaction levels before the work */
-	private function cleanUp(bool $interrupted, bool $hasThrown, array $levels): void
+	private function cleanUp(bool $interrupted, bool $hasThrown): void
 	{
 		if ($interrupted && $this->worker !== null) {
 			// An interruption can leave any state half changed, so a worker takes no further job after one.
-			$this->worker->retire($this->work->holder()::class, $this->name);
+			$this->worker->retire($this->work->holder()::class, $this->running->name);
 		} elseif ($this->stopped) {
 			RedisConnections::reset($interrupted);
-			DatabaseConnections::rollBackTo($levels);
+			DatabaseConnections::rollBackTo($this->levels);
 		}
 		// A loss may also have caused the work's own exception.
 		if ($this->stopped || ($hasThrown && !$this->lock->isHeld())) {
@@ -106,7 +222,7 @@ final class GuardedRun
 	private function failIfSwallowed(?LostException $lost): void
 	{
 		if ($this->stopped && !$this->work->isSettled()) {
-			throw $lost ?? new LostException(Printable::text("The lock \"$this->name\" was lost"));
+			throw $lost ?? new LostException(Printable::text("The lock \"{$this->running->name}\" was lost"));
 		}
 	}
 }

@@ -19,18 +19,17 @@ use RedisLock\Laravel\Checkpoint\WorkerProcess;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Once\UnfinishedWork;
 use RedisLock\Laravel\Reload\StaleSaves;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
-use RedisLock\Laravel\Writes\DefaultFence;
 use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\Laravel\Writes\OldSnapshot;
 use RedisLock\Laravel\Writes\SideSession;
 use RedisLock\Laravel\Writes\SpareSession;
 use RedisLock\Laravel\Writes\TableAccess;
-use RedisLock\Laravel\Writes\UnfencedWrites;
-use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\SuccessorCheck;
+use RedisLock\Pdo\Writes\UnfinishedException;
 
 /**
  * Acquires a lock, runs work under its fence, and releases it. Jobs, run() and routes all do that through this class.
@@ -49,14 +48,15 @@ final class LockedRun
 	/** Null outside tests. */
 	public readonly ?FollowUps $followUps;
 
-	/** Null until the work has begun, and if it fences no connection. */
-	public ?Claim $claim = null;
+	/** It is on the stack from acquire() to release(). */
+	public readonly RunningLock $running;
 
 	private readonly GuardedMutex|LocalFence $lock;
 
 	private readonly LockPlan $plan;
 
-	private readonly GuardedRun $guarded;
+	/** Null if the lock is not in Redis, because only a lock in Redis has checkpoints. */
+	private readonly ?GuardedRun $guarded;
 
 	private readonly float $grace;
 
@@ -64,12 +64,6 @@ final class LockedRun
 
 	/** @var list<string> */
 	private readonly array $connections;
-
-	/** In seconds of the monotonic clock. Null while the lock is not ours. */
-	private ?float $acquiredAt = null;
-
-	/** Null unless the lock was acquired in Redis. */
-	private ?Reacquisition $reacquisition = null;
 
 	/**
 	 * @param string $label names the holder in Redis
@@ -94,11 +88,20 @@ final class LockedRun
 		WorkReports::check($work, $terms, $settings);
 		// Work that has lost its lock must not wait for the lock of the work that it starts.
 		Checkpoints::reach();
-		[$this->lock, $this->store] = $this->plan->lockAndStore(new LockStores(app()), $label);
-		$this->guarded = new GuardedRun($this->lock, $terms->name, $work, $worker);
+		[$lock, $this->store] = $this->plan->lockAndStore(new LockStores(app()), $label);
+		$this->lock = $lock;
 		$tenant = $this->store?->lockPrefix();
-		$prefix = Settings::isOn('fence_by_prefix', $settings) ? $tenant : null;
-		Fences::add($work->holder(), $terms->name, $this->lock, $prefix, $tenant);
+		$this->running = new RunningLock(
+			$terms->name,
+			$lock,
+			$terms->limit,
+			$work->holder(),
+			Settings::isOn('fence_by_prefix', $settings) ? $tenant : null,
+			$tenant,
+			$terms->fencesByDefault(),
+		);
+		$this->guarded = $lock instanceof LocalFence ? null : new GuardedRun($lock, $this->running, $work, $worker);
+		Fences::takeBack($work->holder(), $terms->name);
 	}
 
 	/** If so, try without waiting, because the name may mean another lock in another store. */
@@ -121,42 +124,28 @@ final class LockedRun
 	/** @return int|null the fencing token, or null if the lock is still held after the wait */
 	public function acquire(float $wait): ?int
 	{
+		$this->running->begin();
 		$lock = $this->lock;
 		$fence = $this->store === null
 			? $lock->acquire($wait)
 			: $this->store->retry()->acquire(static fn (float $wait): ?int => $lock->acquire($wait), $wait);
 		if ($fence !== null) {
-			$this->acquiredAt = hrtime(true) / 1e9;
-			$this->followUps?->afterAcquire($this->terms);
+			$this->running->acquiredAt = hrtime(true) / 1e9;
 			$this->prepareForLoss();
 		}
 		return $fence;
 	}
 
-	/**
-	 * Runs the code under the acquired lock. From the outside in, it has the fence, the checks of its writes, and the
-	 * checkpoints.
-	 */
+	/** Runs the code under the acquired lock. */
 	public function fence(Closure $code): mixed
 	{
-		$run = fn (): mixed =>
-			$this->guarded->run($code, $this->grace, $this->plan->loginEvery(), $this->reacquisition);
-		if ($this->terms->limit === null) {
-			$run = fn (): mixed => OldSnapshot::avoid($run, $this->claim);
-		}
 		if ($this->connections === []) {
-			return $run();
+			return $this->runSteps($code);
 		}
-		$claim = $this->claim = Fences::claim($this->lock, $this->terms->name);
-		$run = static fn (): mixed => StaleSaves::refuseIn($run);
-		$this->reacquisition?->relyOn(new SuccessorCheck($claim, $this->connections, SideSession::open(...)));
-		$confirm = fn (): bool => Confirmation::of($this->lock, $this->reacquisition);
-		$run = static fn (): mixed => UnfencedWrites::under($claim, $confirm, $run);
-		if ($this->terms->fencesByDefault()) {
-			DefaultFence::add($claim);
-		}
-		$checked = fn (): mixed => UnfinishedWork::checkJob($this->work->holder(), $claim, $run);
-		return FencedWrites::job($claim, $this->connections, $checked, $this->work->isSettled(...));
+		$claim = Fences::claim($this->running);
+		$this->running->reacquisition?->relyOn(new SuccessorCheck($claim, $this->connections, SideSession::open(...)));
+		$steps = fn (): mixed => $this->runSteps($code);
+		return FencedWrites::job($claim, $this->connections, $steps, $this->work->isSettled(...));
 	}
 
 	/**
@@ -178,28 +167,68 @@ final class LockedRun
 	/** Whether a LostException for this lock was thrown into the work, which may have replaced it with its own. */
 	public function wasStopped(): bool
 	{
-		return $this->guarded->stopped;
+		return $this->guarded !== null && $this->guarded->stopped;
 	}
 
 	/** Whether somebody else has taken the lock, even if the work has not noticed that. Ask before release(). */
 	public function findsRival(): bool
 	{
-		return $this->acquiredAt !== null && ($this->reacquisition?->findsRival() ?? !$this->lock->isHeld());
+		return $this->running->acquiredAt !== null
+			&& ($this->running->reacquisition?->findsRival() ?? !$this->lock->isHeld());
 	}
 
 	/** @param float $minHold as for GuardedMutex::release() */
 	public function release(float $minHold): void
 	{
 		SpareSession::close();
-		$this->reacquisition?->end();
-		$minHold = $this->reacquisition?->minHold($minHold) ?? $minHold;
+		$this->running->reacquisition?->end();
+		$minHold = $this->running->reacquisition?->minHold($minHold) ?? $minHold;
 		try {
-			if ($this->acquiredAt !== null) {
-				$this->giveBack(hrtime(true) / 1e9 - $this->acquiredAt, $minHold);
+			if ($this->running->acquiredAt !== null) {
+				$this->giveBack(hrtime(true) / 1e9 - $this->running->acquiredAt, $minHold);
 			}
 		} finally {
-			Fences::remove($this->work->holder(), $this->terms->name);
-			$this->followUps?->afterRelease($this->terms);
+			$this->running->end();
+			$this->followUps?->afterRelease();
+		}
+	}
+
+	private function runSteps(Closure $code): mixed
+	{
+		$running = $this->running;
+		$queued = null;
+		try {
+			try {
+				if ($this->connections !== []) {
+					$queued = UnfinishedWork::begin($running);
+					$running->confirm = (new Confirmation($running))->mayGoOn(...);
+					StaleSaves::begin($running);
+				}
+				if ($this->terms->limit === null) {
+					OldSnapshot::begin($running);
+				}
+				$result = $this->guarded === null
+					? $code()
+					: $this->guarded->run($code, $this->grace, $this->plan->loginEvery());
+			} finally {
+				$this->endSteps();
+			}
+			UnfinishedWork::throwIfFlagged($running);
+			return $result;
+		} catch (UnfinishedException $problem) {
+			UnfinishedWork::fail($queued, $problem);
+			return null;
+		}
+	}
+
+	/** Each of these does nothing if its step has not begun. */
+	private function endSteps(): void
+	{
+		try {
+			OldSnapshot::end($this->running);
+		} finally {
+			$this->running->confirm = null;
+			StaleSaves::end($this->running);
 		}
 	}
 
@@ -218,7 +247,7 @@ final class LockedRun
 		$name = $this->terms->name;
 		$kind = $this->work->kind;
 		// The claim keeps the first fencing token, also for work without fenced writes.
-		Fences::claim($this->lock, $name);
+		Fences::claim($this->running);
 		$isSemaphore = $this->terms->limit !== null;
 		[$client, $key] = $isSemaphore
 			? $this->store->locate("$name:semaphore", false)
@@ -227,16 +256,17 @@ final class LockedRun
 			"The lock \"$name\" was lost, but nobody else had taken it. The $kind has acquired it again",
 		));
 		$renewFor = $this->plan->renewal();
-		$this->reacquisition = new Reacquisition($this->lock, $client, $key, $renewFor, $report, $isSemaphore);
+		$reacquisition = new Reacquisition($this->lock, $client, $key, $renewFor, $report, $isSemaphore);
+		$this->running->reacquisition = $reacquisition;
 		if ($isSemaphore) {
-			$this->reacquisition->relyOnOtherLock(static fn (): bool => Scope::claimsOf(Scope::on(null)) !== []);
+			$reacquisition->relyOnOtherLock(static fn (): bool => Scope::claimsOf(Scope::on(null)) !== []);
 		}
 	}
 
 	private function giveBack(float $worked, float $minHold): void
 	{
 		// Report only now, because a job may run synchronously as well as in a worker without any harm.
-		if ($this->guarded->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
+		if ($this->guarded?->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
 			Reporter::log(WorkReports::notInterrupted($this->work, $this->guarded->whyNotInterrupted));
 		}
 		Fences::giveBack(

@@ -36,7 +36,7 @@ final class Work
 		return new self('callback', null, $label, $isRoute);
 	}
 
-	/** The object for which Fences keeps the lock. */
+	/** The object that a RunningLock names as its holder. */
 	public function holder(): object
 	{
 		return $this->job ?? $this;

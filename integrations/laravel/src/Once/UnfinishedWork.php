@@ -9,6 +9,7 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Database\Connection;
 use Illuminate\Queue\Jobs\SyncJob;
 use RedisLock\Laravel\Queue\JobRun;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Table\RecordedId;
 use RedisLock\Pdo\Table\Unfinished;
@@ -22,38 +23,29 @@ use RedisLock\Pdo\Writes\UnfinishedException;
  */
 final class UnfinishedWork
 {
-	/** @var array<int, self> one for each running fenced job, by the object id of its claim */
-	private static array $ofClaim = [];
-
-	/** The first flag that the job has met. */
-	private ?UnfinishedException $problem = null;
-
-	private function __construct(private readonly ?Job $queued)
+	/** @return Job|null the work's own entry in a queue. A run() inside a job must leave the exception to that job */
+	public static function begin(RunningLock $running): ?Job
 	{
+		$queued = $running->queued = JobRun::innermost()?->job();
+		return $queued === ($running->holder->job ?? null) && !$queued instanceof SyncJob ? $queued : null;
 	}
 
-	/** Runs the work of a job or a callback, and fails it if it has skipped a flagged ID. */
-	public static function checkJob(object $job, Claim $claim, Closure $work): mixed
+	/** It does nothing once the lock has ended, although its caller's transaction may commit later. */
+	public static function throwIfFlagged(RunningLock $running): void
 	{
-		$queued = JobRun::innermost()?->job();
-		$check = self::$ofClaim[spl_object_id($claim)] = new self($queued);
-		// A run() inside a job must leave the exception to that job.
-		$hasQueue = $queued !== null && $queued === ($job->job ?? null) && !$queued instanceof SyncJob;
-		try {
-			$result = $work();
-			$check->throwIfFlagged();
-			return $result;
-		} catch (UnfinishedException $problem) {
-			if (!$hasQueue || !$queued->isDeletedOrReleased()) {
-				throw $problem;
-			}
-			// Laravel cannot fail a job that has deleted itself, and would fail a released one twice.
-			report($problem);
-			return null;
-		} finally {
-			unset(self::$ofClaim[spl_object_id($claim)]);
-			$check->problem = null;
+		if ($running->flagged !== null) {
+			throw $running->flagged;
 		}
+	}
+
+	/** @param Job|null $queued the result of begin() */
+	public static function fail(?Job $queued, UnfinishedException $problem): void
+	{
+		if (!$queued?->isDeletedOrReleased()) {
+			throw $problem;
+		}
+		// Laravel cannot fail a job that has deleted itself, and would fail a released one twice.
+		report($problem);
 	}
 
 	/** Stops a job whose callback has just called release() or fail(). Its next steps would build on that work. */
@@ -75,22 +67,14 @@ final class UnfinishedWork
 			rescue(static fn () => report($problem), report: false);
 			return;
 		}
-		$check = $claim === null ? null : self::$ofClaim[spl_object_id($claim)] ?? null;
+		$running = $claim === null ? null : RunningLock::withClaim($claim);
 		// A synchronous follow-up job shares its sender's claim.
-		if ($check === null || $check->queued !== JobRun::innermost()?->job()) {
+		if ($running === null || $running->queued !== JobRun::innermost()?->job()) {
 			throw $problem;
 		}
-		$check->problem ??= $problem;
+		$running->flagged ??= $problem;
 		if ($row->unfinished !== Unfinished::AfterCommit) {
-			self::afterCommits($db, $check->throwIfFlagged(...));
-		}
-	}
-
-	/** It does nothing once the job has ended, although its caller's transaction may commit later. */
-	private function throwIfFlagged(): void
-	{
-		if ($this->problem !== null) {
-			throw $this->problem;
+			self::afterCommits($db, static fn () => self::throwIfFlagged($running));
 		}
 	}
 

@@ -4,7 +4,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Reload;
 
-use Closure;
 use Illuminate\Contracts\Database\Query\Expression;
 use Illuminate\Contracts\Events\Dispatcher;
 use Illuminate\Database\Connection;
@@ -12,6 +11,7 @@ use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Query\Builder;
 use Illuminate\Support\Testing\Fakes\EventFake;
 use RedisLock\Common\Support\Printable;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\QueryHooks;
 use RedisLock\Laravel\Writes\ConnectionName;
@@ -37,12 +37,6 @@ final class StaleSaves
 	/** Enough stack frames to get from a statement to the model that sends it, also through builders of its own. */
 	private const DEPTH = 24;
 
-	/** Exists while this process runs fenced code. */
-	private static ?self $active = null;
-
-	/** @var array<int, true> the running locks, by their numbers. Fibers can end them in any order */
-	private array $locks = [];
-
 	private int $lastLock = 0;
 
 	/** @var WeakMap<Model, int> the number of the last lock that had begun when each model was known to be current */
@@ -61,36 +55,40 @@ final class StaleSaves
 		$this->writes = new OwnWrites($this->conversions);
 		$this->unsynced = new UnsyncedSaves();
 		QueryHooks::$active[self::class] = $this->beforeStatement(...);
-		$events?->listen(self::EVENTS, static function (string $event, array $payload): void {
-			if (str_starts_with($event, 'eloquent.retrieved: ') || str_starts_with($event, 'eloquent.created: ')) {
-				self::markCurrent($payload[0] ?? null);
+		$events?->listen(self::EVENTS, function (string $event, array $payload): void {
+			$isRead = str_starts_with($event, 'eloquent.retrieved: ') || str_starts_with($event, 'eloquent.created: ');
+			if ($isRead && ($payload[0] ?? null) instanceof Model) {
+				$this->current[$payload[0]] = $this->lastLock;
 			}
 		});
 	}
 
-	/** Runs the code of one fenced lock. */
-	public static function refuseIn(Closure $work): mixed
+	/** Call it before the code of a fenced lock, and call end() even if it throws. */
+	public static function begin(RunningLock $running): void
 	{
 		$events = Model::getEventDispatcher();
-		$check = self::$active ??= new self($events instanceof EventFake ? $events->dispatcher : $events);
-		$check->locks[$lock = ++$check->lastLock] = true;
-		try {
-			$check->unsynced->addRunning();
-			return $work();
-		} finally {
-			unset($check->locks[$lock]);
-			if ($check->locks === []) {
-				self::$active = null;
-				unset(QueryHooks::$active[self::class]);
-				$check->events?->forget(self::EVENTS);
-			}
+		$check = self::active() ?? new self($events instanceof EventFake ? $events->dispatcher : $events);
+		$running->saves = $check;
+		$running->number = ++$check->lastLock;
+		$check->unsynced->addRunning();
+	}
+
+	public static function end(RunningLock $running): void
+	{
+		$check = $running->saves;
+		$running->saves = null;
+		$running->number = 0;
+		if ($check instanceof self && self::active() === null) {
+			unset(QueryHooks::$active[self::class]);
+			$check->events?->forget(self::EVENTS);
 		}
 	}
 
 	public static function markCurrent(mixed $model): void
 	{
-		if (self::$active !== null && $model instanceof Model) {
-			self::$active->current[$model] = self::$active->lastLock;
+		$check = self::active();
+		if ($check !== null && $model instanceof Model) {
+			$check->current[$model] = $check->lastLock;
 		}
 	}
 
@@ -98,8 +96,19 @@ final class StaleSaves
 	public static function noteQueued(array $models): void
 	{
 		foreach ($models as $model) {
-			self::$active?->unsynced->addQueued($model);
+			self::active()?->unsynced->addQueued($model);
 		}
+	}
+
+	/** It exists while this process runs fenced code. */
+	private static function active(): ?self
+	{
+		foreach (RunningLock::all() as $running) {
+			if ($running->saves instanceof self) {
+				return $running->saves;
+			}
+		}
+		return null;
 	}
 
 	/** @throws StaleModelException */
@@ -147,7 +156,7 @@ final class StaleSaves
 	private function check(Model $model, Builder $update, Connection $db, string $sql): void
 	{
 		// What an outer lock has read is from before an inner one.
-		$isCurrent = ($this->current[$model] ?? 0) >= array_key_last($this->locks);
+		$isCurrent = ($this->current[$model] ?? 0) >= max([0, ...array_column(RunningLock::all(), 'number')]);
 		if ($isCurrent || Scope::claimsOn(ConnectionName::of($db)) === []) {
 			return;
 		}

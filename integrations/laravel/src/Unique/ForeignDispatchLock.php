@@ -10,7 +10,6 @@ use Illuminate\Cache\Lock;
 use Illuminate\Contracts\Cache\LockProvider;
 use Illuminate\Contracts\Cache\Repository as Cache;
 use Illuminate\Events\CallQueuedListener;
-use Illuminate\Foundation\Bus\PendingDispatch;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Writes\CallbackWatcher;
 use ReflectionMethod;
@@ -65,8 +64,7 @@ final class ForeignDispatchLock extends DispatchLock
 	/** A plain push, a chain and a batch acquire no lock, so a lock with that name belongs to another dispatch. */
 	private static function hasAcquired(object $job): bool
 	{
-		return $job instanceof CallQueuedListener
-			|| CallStack::find(PendingDispatch::class, '__destruct')?->getJob() === $job;
+		return $job instanceof CallQueuedListener || CallStack::dispatchedJob() === $job;
 	}
 
 	/** Such a lock needs no help, and reading it could take the transaction's snapshot. */

@@ -7,7 +7,6 @@ namespace RedisLock\Laravel\Unique;
 use Illuminate\Bus\Dispatcher;
 use Illuminate\Bus\UniqueLock;
 use Illuminate\Contracts\Queue\ShouldBeUnique;
-use Illuminate\Foundation\Bus\PendingDispatch;
 use Illuminate\Support\Str;
 use RedisLock\Client;
 use RedisLock\Common\Retry\Retry;
@@ -87,7 +86,7 @@ final class KilledDispatch
 		if (!str_starts_with($fullName, UniqueJobs::PREFIX) || !CallbackWatcher::isAnyRunning()) {
 			return null;
 		}
-		$job = CallStack::find(PendingDispatch::class, '__destruct')?->getJob();
+		$job = CallStack::dispatchedJob();
 		return $job instanceof ShouldBeUnique && UniqueLock::getKey($job) === $fullName ? $job : null;
 	}
 }

@@ -32,6 +32,9 @@ final class ConnectionNotes
 	/** Whether its transaction on another database has been made read-only. Here too, "no" is not certain. */
 	public bool $isReadOnly = false;
 
+	/** How many fencedTransaction() calls are running on it. They check the token themselves. */
+	public int $fencedTransactions = 0;
+
 	public static function of(Connection $db): self
 	{
 		self::$all ??= new WeakMap();

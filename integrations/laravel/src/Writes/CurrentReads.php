@@ -4,9 +4,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Writes;
 
-use Closure;
 use PDO;
 use PDOException;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Pdo\Sql\LockingRead;
 use RedisLock\Pdo\Sql\Syntax;
 use RedisLock\Pdo\StaleFenceException;
@@ -28,37 +28,10 @@ final class CurrentReads
 {
 	private const NO_SUCH_TABLE = 1146;
 
-	/** @var array<int, self> for each running lock */
-	private static array $locks = [];
-
-	/** @var array<string, string> by connection */
-	private array $clauses = [];
-
-	/**
-	 * @param array<string, PDO> $pdos the transactions that preceded the lock, by their connection
-	 * @param Claim|null $claim null if the lock fences no connection
-	 */
-	public function __construct(
-		private readonly Scope $scope,
-		private readonly array $pdos,
-		private readonly ?Claim $claim,
-	) {
-	}
-
-	public function during(Closure $work): mixed
-	{
-		self::$locks[spl_object_id($this)] = $this;
-		try {
-			return $work();
-		} finally {
-			unset(self::$locks[spl_object_id($this)]);
-		}
-	}
-
 	/** Returns the SQL to send instead. */
 	public static function of(FencedConnection $fenced, DefaultFence $default, string $sql): string
 	{
-		if (self::$locks === [] || $fenced->raw->driver !== 'mysql') {
+		if ($fenced->raw->driver !== 'mysql' || array_filter(array_column(RunningLock::all(), 'oldScope')) === []) {
 			return $sql;
 		}
 		$hasEscapes = Syntax::hasEscapes($fenced->raw->pdo());
@@ -70,23 +43,26 @@ final class CurrentReads
 	public static function clauseOn(FencedConnection $fenced, DefaultFence $default): ?string
 	{
 		$pdo = $fenced->raw->pdo();
-		foreach (self::$locks as $lock) {
-			$name = array_search($pdo, $lock->pdos, true);
-			$applies = $name !== false && in_array($lock->scope, Scope::on((string) $name), true);
-			if ($applies && !$lock->hasCurrentSnapshot((string) $name, $fenced, $default)) {
-				return $lock->clauses[$name] ??= self::clause($pdo);
+		foreach (RunningLock::all() as $running) {
+			$name = array_search($pdo, $running->oldTransactions, true);
+			$applies = $name !== false && in_array($running->oldScope, Scope::on((string) $name), true);
+			if ($applies && !self::hasCurrentSnapshot($running->claim, (string) $name, $fenced, $default)) {
+				return $running->readClauses[$name] ??= self::clause($pdo);
 			}
 		}
 		return null;
 	}
 
-	private function hasCurrentSnapshot(string $name, FencedConnection $fenced, DefaultFence $default): bool
-	{
+	private static function hasCurrentSnapshot(
+		?Claim $claim,
+		string $name,
+		FencedConnection $fenced,
+		DefaultFence $default,
+	): bool {
 		// Without a claim in this database, nothing shows whether another holder has come.
-		$canTell = $this->claim !== null && in_array($this->claim, Scope::claimsOn($name), true)
-			&& $default->canFence('SELECT 1');
+		$canTell = in_array($claim, Scope::claimsOn($name), true) && $default->canFence('SELECT 1');
 		try {
-			return $canTell && $fenced->snapshotFor($this->claim) === Snapshot::Current;
+			return $canTell && $fenced->snapshotFor($claim) === Snapshot::Current;
 		} catch (StaleFenceException) {
 			// The query is rejected too, unless its table is exempt.
 			return false;

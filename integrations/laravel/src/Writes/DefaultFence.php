@@ -6,16 +6,15 @@ namespace RedisLock\Laravel\Writes;
 
 use Illuminate\Database\Connection;
 use PDOException;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Sql\Glance;
 use RedisLock\Pdo\Sql\Statement;
 use RedisLock\Pdo\Sql\StatementKind;
 use RedisLock\Pdo\StaleFenceException;
-use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\FencedConnection;
 use RedisLock\Pdo\Writes\Scope;
-use WeakMap;
 use WeakReference;
 
 /**
@@ -26,9 +25,6 @@ use WeakReference;
  */
 final class DefaultFence
 {
-	/** @var WeakMap<Claim, true>|null */
-	private static ?WeakMap $claims = null;
-
 	/** Whether the session can claim. It is null until we have asked, and again after a change that may affect it. */
 	private ?bool $canClaim = null;
 
@@ -37,13 +33,6 @@ final class DefaultFence
 	/** @param WeakReference<Connection> $db */
 	public function __construct(private readonly WeakReference $db, private readonly FencedConnection $session)
 	{
-	}
-
-	/** Marks the claim of a job that has not asked for fenced writes. */
-	public static function add(Claim $claim): void
-	{
-		self::$claims ??= new WeakMap();
-		self::$claims[$claim] = true;
 	}
 
 	/** As TableProbe::obstacle(), which is not needed once the running locks have claimed. */
@@ -62,7 +51,7 @@ final class DefaultFence
 		if ($this->canClaim === true && !Glance::mayChangeSchema($sql)) {
 			return true;
 		}
-		$db = self::$claims === null ? null : $this->db->get();
+		$db = $this->db->get();
 		if ($db === null || !self::appliesTo($db)) {
 			return true;
 		}
@@ -119,7 +108,7 @@ final class DefaultFence
 	{
 		$claims = Scope::claimsOn(ConnectionName::of($db));
 		foreach ($claims as $claim) {
-			if (!isset(self::$claims[$claim])) {
+			if (!RunningLock::withClaim($claim)?->isFencedByDefault) {
 				return false;
 			}
 		}

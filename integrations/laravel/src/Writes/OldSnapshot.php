@@ -4,15 +4,14 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Writes;
 
-use Closure;
 use Illuminate\Database\Connection;
 use Illuminate\Database\MySqlConnection;
 use PDO;
 use PDOException;
 use PDOStatement;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
 
 /**
@@ -23,31 +22,34 @@ use RedisLock\Pdo\Writes\Scope;
  */
 final class OldSnapshot
 {
-	/**
-	 * Runs the work of an exclusive lock.
-	 *
-	 * @param Claim|null $claim null if it fences no connection
-	 */
-	public static function avoid(Closure $work, ?Claim $claim): mixed
+	/** Call it before the work of an exclusive lock, and call end() even if it throws. */
+	public static function begin(RunningLock $running): void
 	{
 		$connections = array_filter(DatabaseConnections::open(), self::isAffected(...));
 		if ($connections === []) {
-			return $work();
+			return;
 		}
 		$names = array_map(ConnectionName::of(...), $connections);
 		$pdos = array_combine($names, array_map(self::pdoOf(...), $connections));
 		FencedWrites::prepare();
-		$scope = Scope::open([], array_values($names));
-		try {
-			foreach ($connections as $db) {
-				self::follow($db);
-			}
-			return (new CurrentReads($scope, array_filter($pdos), $claim))->during($work);
-		} finally {
-			$scope->close();
-			array_map(self::recordIfUncounted(...), $connections);
-			array_map(PdoSwitch::offIfUnused(...), $connections);
+		$running->oldConnections = $connections;
+		$running->oldScope = Scope::open([], array_values($names));
+		foreach ($connections as $db) {
+			self::follow($db);
 		}
+		$running->oldTransactions = array_filter($pdos);
+	}
+
+	public static function end(RunningLock $running): void
+	{
+		if ($running->oldScope === null) {
+			return;
+		}
+		$running->oldScope->close();
+		$running->oldScope = null;
+		$running->oldTransactions = [];
+		array_map(self::recordIfUncounted(...), $running->oldConnections);
+		array_map(PdoSwitch::offIfUnused(...), $running->oldConnections);
 	}
 
 	/** Whether a plain read in this connection's transaction could miss an earlier holder. It may take the snapshot. */

@@ -7,11 +7,11 @@ namespace RedisLock\Laravel\Writes;
 use Closure;
 use Illuminate\Database\Connection;
 use RedisLock\Common\Support\Report;
+use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\LostException;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Unfenced;
 use RedisLock\Pdo\Writes\Scope;
 
@@ -31,41 +31,25 @@ final class UnfencedWrites
 		. 'them all in redislock.fence_connections, or in fenceWrites() if you call it. If the write needs no '
 		. 'protection, list its table in redislock.unfenced_tables, or wrap it in Unfenced::run().';
 
-	/** @var list<object> the connections of the running fencedTransaction() calls, which check the token themselves */
-	private static array $checked = [];
-
-	/** @var array<int, Closure(): bool> for each running lock, by the object id of its claim: whether it is held */
-	private static array $locks = [];
-
-	/** @param Closure(): bool $isHeld asks Redis */
-	public static function under(Claim $claim, Closure $isHeld, Closure $work): mixed
-	{
-		self::$locks[spl_object_id($claim)] = $isHeld;
-		try {
-			return $work();
-		} finally {
-			unset(self::$locks[spl_object_id($claim)]);
-		}
-	}
-
 	/**
 	 * @template T
 	 * @param Closure(): T $work
 	 * @return T
 	 */
-	public static function checkedOn(object $db, Closure $work): mixed
+	public static function checkedOn(Connection $db, Closure $work): mixed
 	{
-		self::$checked[] = $db;
+		ConnectionNotes::of($db)->fencedTransactions++;
 		try {
 			return $work();
 		} finally {
-			array_splice(self::$checked, (int) array_search($db, self::$checked, true), 1);
+			ConnectionNotes::of($db)->fencedTransactions--;
 		}
 	}
 
 	public static function beforeStatement(Connection $db, string $sql): void
 	{
-		$isUnfenced = Scope::claimsOn(ConnectionName::of($db)) === [] && !in_array($db, self::$checked, true);
+		$isUnfenced = Scope::claimsOn(ConnectionName::of($db)) === []
+			&& ConnectionNotes::of($db)->fencedTransactions === 0;
 		if ($isUnfenced && Scope::claimsOf(Scope::on(null)) !== []) {
 			self::guard($db, $sql);
 		}
@@ -89,8 +73,9 @@ final class UnfencedWrites
 			}
 			Unfenced::run(static fn () => Reporter::log(new Report('unfenced-write', $problem, self::REMEDY)));
 		}
-		foreach (array_intersect_key(self::$locks, Scope::claimsOf(Scope::on(null))) as $isHeld) {
-			if (!$isHeld() && $overwrites) {
+		foreach (Scope::claimsOf(Scope::on(null)) as $claim) {
+			$confirm = RunningLock::withClaim($claim)?->confirm;
+			if ($confirm !== null && !$confirm() && $overwrites) {
 				throw new LostException("The lock was lost before a write on the unfenced connection \"$name\"");
 			}
 		}
