@@ -140,6 +140,13 @@ final class Unflushed
 		return $class->getFieldValue($blank, $field) === $current;
 	}
 
+	/** @param ClassMetadata<object> $class */
+	public static function hasLoadListener(EntityManagerInterface $manager, ClassMetadata $class): bool
+	{
+		$systems = (new ListenersInvoker($manager))->getSubscribedSystems($class, Events::postLoad);
+		return $systems !== ListenersInvoker::INVOKE_NONE;
+	}
+
 	/**
 	 * @param iterable<EntityManagerInterface> $managers
 	 * @param Closure(EntityManagerInterface, object): list<string> $fieldsOf
@@ -186,13 +193,6 @@ final class Unflushed
 		return $field !== $class->versionField && empty($mapping['notUpdatable'])
 			&& self::withoutEnums($current) !== self::withoutEnums($loaded)
 			&& !self::isConverted($class, $field, $loaded, $current);
-	}
-
-	/** @param ClassMetadata<object> $class */
-	private static function hasLoadListener(EntityManagerInterface $manager, ClassMetadata $class): bool
-	{
-		$systems = (new ListenersInvoker($manager))->getSubscribedSystems($class, Events::postLoad);
-		return $systems !== ListenersInvoker::INVOKE_NONE;
 	}
 
 	private static function withoutEnums(mixed $value): mixed
