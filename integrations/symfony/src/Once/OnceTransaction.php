@@ -112,6 +112,7 @@ final class OnceTransaction
 		$caches = new Caches($this->databases, $db);
 		$listeners = $fence->listeners ??= new TransactionListeners();
 		$work = function () use ($db, $call, $caches, $listeners, $callback): void {
+			$this->rejected->judgeForms();
 			$call->beforeCallback($db, $listeners);
 			$caches->withoutStoringResults(
 				static fn (): mixed => OnceCallback::refuseGenerator(DiscardedEntities::guard($callback)),
@@ -121,8 +122,7 @@ final class OnceTransaction
 				throw $call->refusal;
 			}
 		};
-		$watched = fn () => $this->rejected->during($work);
-		$hasRun = $fence->session()->onceFor($row, $watched, $db->getTransactionNestingLevel(...));
+		$hasRun = $fence->session()->onceFor($row, $work, $db->getTransactionNestingLevel(...));
 		$mark = $hasRun ? null : $row->readMark($fence->session()->raw);
 		$db->commit();
 		$this->unsaved?->watch($call->id, $this->databases->managersOf($db));

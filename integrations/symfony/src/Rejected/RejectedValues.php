@@ -9,6 +9,7 @@ use Doctrine\ORM\EntityManagerInterface;
 use RedisLock\Symfony\Reload\Unflushed;
 use RedisLock\Symfony\Writes\Databases;
 use Symfony\Component\Form\FormInterface;
+use Symfony\Component\HttpFoundation\Response;
 use WeakMap;
 
 /**
@@ -28,16 +29,16 @@ final class RejectedValues
 	/** @var FormInterface<mixed>|null keeps the last form, whose action may have returned before the flush */
 	private ?FormInterface $lastForm = null;
 
-	/** @var list<array{Edit, Closure(): bool, Rejections}> the failed validations since the last flush */
+	/** @var list<array{Edit, Closure(): bool}> the latest failed validations since the last flush */
 	private array $doubtful = [];
 
 	private Rejections $ofForms;
 
-	/** @var list<Rejections> what validate() has rejected outside any callback, and then in each running one */
-	private array $ofRunning = [];
+	/** The older failed validations since the last flush. */
+	private Rejections $ofValidator;
 
-	/** What validate() has rejected in callbacks that have ended without writing anything else. */
-	private Rejections $ofEnded;
+	/** What validate() has rejected, and a flush has already left out. */
+	private Rejections $leftOut;
 
 	public function __construct(private readonly Databases $databases)
 	{
@@ -50,8 +51,8 @@ final class RejectedValues
 		$this->lastForm = null;
 		$this->doubtful = [];
 		$this->ofForms = new Rejections();
-		$this->ofEnded = new Rejections();
-		$this->ofRunning = array_map(static fn (): Rejections => new Rejections(), $this->ofRunning ?: [null]);
+		$this->ofValidator = new Rejections();
+		$this->leftOut = new Rejections();
 	}
 
 	public function begin(): Edit
@@ -71,48 +72,42 @@ final class RejectedValues
 	public function addValidation(Edit $edit, Closure $isStillInvalid): void
 	{
 		$this->settleDoubts(keep: self::MAX_DOUBTFUL - 1);
-		$this->doubtful[] = [$edit, $isStillInvalid, $this->ofRunning[count($this->ofRunning) - 1]];
+		$this->doubtful[] = [$edit, $isStillInvalid];
 	}
 
-	/**
-	 * @template T
-	 * @param Closure(): T $work a callback of run() or once(), followed by its flush
-	 * @return T
-	 */
-	public function during(Closure $work): mixed
+	/** Call it before a callback, whose own changes must not be left out because of an earlier form. */
+	public function judgeForms(): void
 	{
-		// What this callback changes is its own work, and must not be left out because of an earlier form.
-		$this->judgeForms();
-		$own = $this->ofRunning[] = new Rejections();
-		try {
-			return $work();
-		} finally {
-			array_pop($this->ofRunning);
-			$this->ofEnded->absorb($own);
+		$forms = [];
+		foreach ($this->forms as $form => $_) {
+			$forms[] = $form;
 		}
+		array_map($this->judge(...), $forms);
+		$this->ofForms->extendToWholeEntities($this->databases->managers);
 	}
 
 	/**
 	 * @param array<EntityManagerInterface> $managers
 	 * @param bool $hasWritten whether the callback has sent a write, by SQL or by a flush
+	 * @param mixed $result what the callback has returned
 	 */
-	public function flush(array $managers, bool $hasWritten): void
+	public function flush(array $managers, bool $hasWritten, mixed $result = null): void
 	{
 		$this->judgeForms();
-		$this->settleDoubts(keep: 0);
+		$rejections = $this->takeValidations(!$hasWritten && $result instanceof Response
+			&& $result->getStatusCode() >= Response::HTTP_BAD_REQUEST);
 		$withheld = new Withheld();
 		$validated = new Withheld();
 		try {
 			$this->ofForms->withhold($managers, $withheld);
-			$this->ofEnded->withhold($managers, $withheld);
-			foreach ($this->ofRunning as $rejections) {
-				$rejections->withhold($managers, $validated);
-			}
-			// A callback that writes anything else may only have wanted a warning, and half of its work would be lost.
-			if ($validated->names !== [] && ($hasWritten || Unflushed::changesOfApplication($managers) !== [])) {
+			$this->leftOut->withhold($managers, $withheld);
+			$rejections->withhold($managers, $validated);
+			// If the callback has changed anything else, half of its work would be lost.
+			if ($validated->names !== [] && Unflushed::changesOfApplication($managers) !== []) {
 				$validated->restore();
 				$validated = new Withheld();
-				array_map(static fn (Rejections $one) => $one->clear(), $this->ofRunning);
+			} else {
+				$this->leftOut->absorb($rejections);
 			}
 			foreach ($managers as $manager) {
 				$manager->flush();
@@ -131,24 +126,26 @@ final class RejectedValues
 		}
 	}
 
+	/** @param bool $isRefusal false: the callback has gone on, so its failed validations were only warnings */
+	private function takeValidations(bool $isRefusal): Rejections
+	{
+		if ($isRefusal) {
+			$this->settleDoubts(keep: 0);
+		}
+		$rejections = $isRefusal ? $this->ofValidator : new Rejections();
+		$this->ofValidator = new Rejections();
+		$this->doubtful = [];
+		return $rejections;
+	}
+
 	private function settleDoubts(int $keep): void
 	{
 		$due = array_splice($this->doubtful, 0, max(0, count($this->doubtful) - $keep));
-		foreach ($due as [$edit, $isStillInvalid, $rejections]) {
+		foreach ($due as [$edit, $isStillInvalid]) {
 			if ($isStillInvalid()) {
-				$rejections->add($edit);
+				$this->ofValidator->add($edit);
 			}
 		}
-	}
-
-	private function judgeForms(): void
-	{
-		$forms = [];
-		foreach ($this->forms as $form => $_) {
-			$forms[] = $form;
-		}
-		array_map($this->judge(...), $forms);
-		$this->ofForms->extendToWholeEntities($this->databases->managers);
 	}
 
 	/** @param FormInterface<mixed>|null $form */
@@ -163,7 +160,7 @@ final class RejectedValues
 			$this->ofForms->add($edit);
 		} elseif (!$edit->isAccepted) {
 			$edit->isAccepted = true;
-			foreach ([$this->ofForms, $this->ofEnded, ...$this->ofRunning] as $rejections) {
+			foreach ([$this->ofForms, $this->ofValidator, $this->leftOut] as $rejections) {
 				$rejections->accept($edit);
 			}
 		}

@@ -31,13 +31,7 @@ final class Rejections
 
 	public function __construct()
 	{
-		$this->clear();
-	}
-
-	public function clear(): void
-	{
 		$this->new = new WeakMap();
-		$this->edits = $this->causes = $this->wholes = $this->holders = [];
 	}
 
 	public function add(Edit $edit): void

@@ -18,6 +18,7 @@ use RedisLock\Symfony\Tests\Fence\Editing\PostController;
 use Symfony\Component\Form\FormError;
 use Symfony\Component\Form\FormInterface;
 use Symfony\Component\HttpFoundation\Request;
+use Symfony\Component\HttpFoundation\Response;
 use WeakReference;
 
 /** run() and once() leave out the entities that an invalid form has written, and save the others. */
@@ -232,7 +233,7 @@ final class InvalidFormTest extends EditingTestCase
 	{
 		$this->start();
 		$validate = fn (object $entity) => $this->assertCount(1, $this->app->service('validator')->validate($entity));
-		$this->fenced(function () use ($validate): void {
+		$this->fenced(function () use ($validate): Response {
 			$post = $this->post();
 			$post->comments[0]->text = 'too long';
 			$post->labels->clear();
@@ -240,11 +241,27 @@ final class InvalidFormTest extends EditingTestCase
 			$validate($post);
 			$this->app->entities->persist($comment = new Comment('too long'));
 			$validate($comment);
+			return new Response(status: 422);
 		});
 		$this->assertStored();
 		$this->fenced(fn () => $this->author()->visits++);
 		$this->assertStored(['visits' => [1, 0]]);
 		$this->assertSame([2], $this->app->column('SELECT COUNT(*) FROM edit_comments'));
+	}
+
+	#[TestWith([null])]
+	#[TestWith([200])]
+	#[TestWith([303])]
+	public function testACallbackThatGoesOnAfterAWarningIsSaved(?int $status): void
+	{
+		$this->start();
+		$this->fenced(function () use ($status): ?Response {
+			$this->post()->title = 'too long';
+			$this->assertCount(1, $this->app->service('validator')->validate($this->post()));
+			return $status === null ? null : new Response(status: $status);
+		});
+		$this->assertStored(['title' => ['too long']]);
+		$this->assertSame([], $this->notices());
 	}
 
 	/** @return iterable<string, array{string, string, array<string, list<mixed>>}> */
@@ -265,7 +282,7 @@ final class InvalidFormTest extends EditingTestCase
 	public function testACallbackThatWritesAnythingElseIsSavedWhole(string $call, string $write, array $stored): void
 	{
 		$this->start();
-		$work = function () use ($write): void {
+		$work = function () use ($write): Response {
 			if ($write === 'flush') {
 				$this->author()->visits++;
 				$this->app->entities->flush();
@@ -282,6 +299,7 @@ final class InvalidFormTest extends EditingTestCase
 				'SQL after an inner call' => [$this->step(id: 'inner'), $sql()],
 				default => null,
 			};
+			return new Response(status: 422);
 		};
 		match ($call) {
 			'run' => $this->fenced($work),
@@ -294,10 +312,11 @@ final class InvalidFormTest extends EditingTestCase
 	public function testAMemberThatLeavesAnInvalidEntityIsNoOtherWrite(): void
 	{
 		$this->start();
-		$this->fenced(function (): void {
+		$this->fenced(function (): Response {
 			$this->post()->title = 'too long';
 			$this->post()->removeComment($this->post()->comments[0]);
 			$this->assertCount(1, $this->app->service('validator')->validate($this->post()));
+			return new Response(status: 400);
 		});
 		$this->assertStored();
 	}
@@ -311,13 +330,14 @@ final class InvalidFormTest extends EditingTestCase
 		if ($kind === 'a stored value') {
 			$this->app->other->exec("UPDATE edit_posts SET title = 'too long'");
 		}
-		$this->fenced(function () use ($kind): void {
+		$this->fenced(function () use ($kind): Response {
 			$post = $this->post();
 			$post->author = $this->app->entities->find(Author::class, 2);
 			$post->title = $kind === 'another group' ? 'new' : 'too long';
 			$groups = $kind === 'another group' ? ['publish'] : null;
 			$this->assertCount(1, $this->app->service('validator')->validate($post, groups: $groups));
 			$post->title = $kind === 'corrected' ? 'too l' : $post->title;
+			return new Response(status: 422);
 		});
 		$this->assertStored(['title' => [$title], 'author' => [2]]);
 		$this->assertSame([], $this->notices());
