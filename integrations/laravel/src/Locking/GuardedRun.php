@@ -7,7 +7,6 @@ use Closure;
 use Illuminate\Queue\TimeoutExceededException;
 use RedisLock\Common\Support\Printable;
 use RedisLock\GuardedMutex;
-use RedisLock\Laravel\Checkpoint\Hooks;
 use RedisLock\Laravel\Checkpoint\RedisConnections;
 use RedisLock\Laravel\Checkpoint\SafePoint;
 use RedisLock\Laravel\Checkpoint\Transactions;
@@ -60,8 +59,9 @@ final class GuardedRun implements Guard
 	 */
 	public function run(Closure $code, float $grace, float $loginEvery): mixed
 	{
-		Hooks::beforeJob();
-		$this->levels = DatabaseConnections::transactionLevels();
+		$open = DatabaseConnections::open();
+		app(ConnectionHooks::class)->catchUp($open);
+		$this->levels = DatabaseConnections::transactionLevels($open);
 		$this->loginEvery = $loginEvery;
 		$this->loginAt = hrtime(true) / 1e9 + $loginEvery;
 		$returned = [];

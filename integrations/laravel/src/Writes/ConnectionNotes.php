@@ -23,6 +23,9 @@ final class ConnectionNotes
 	/** Its key in Laravel's manager, which may have purged it since. Read it through ConnectionName. */
 	public ?string $name = null;
 
+	/** Whether it has the hooks that keep these notes. */
+	public bool $isHooked = false;
+
 	/** Whether it has had a PDO object, and so lacks one only while it is disconnected. */
 	public bool $usesPdo = false;
 

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Checkpoint;
+namespace RedisLock\Laravel\Boot;
 
 use Illuminate\Cache\Events\CacheFailedOver;
 use Illuminate\Cache\Events\CacheFlushing;
@@ -23,6 +23,11 @@ use Illuminate\Queue\Events\JobQueued;
 use Illuminate\Queue\Events\QueueFailedOver;
 use Illuminate\Queue\Queue;
 use Illuminate\Redis\Events\CommandExecuted;
+use RedisLock\Laravel\Checkpoint\Checkpoints;
+use RedisLock\Laravel\Checkpoint\CommitListeners;
+use RedisLock\Laravel\Checkpoint\RedisConnections;
+use RedisLock\Laravel\Checkpoint\Transactions;
+use RedisLock\Laravel\Locking\ConnectionHooks;
 use RedisLock\Laravel\Reload\CurrentRows;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Laravel\Support\QueryHooks;
@@ -30,14 +35,13 @@ use RedisLock\Laravel\Writes\CallbackWatcher;
 use RedisLock\Laravel\Writes\ConnectionNotes;
 use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\LostException;
-use WeakMap;
 
 /**
- * Places checkpoints in Laravel, and lets fenced writes and once() follow its database connections.
+ * Places checkpoints in Laravel, and lets fenced writes, once() and the reload follow its database connections.
  *
  * @internal
  */
-final class Hooks
+final class Hooks implements ConnectionHooks
 {
 	private const EVENTS = [
 		CacheFlushing::class,
@@ -50,9 +54,6 @@ final class Hooks
 		MessageSending::class,
 		NotificationSending::class,
 	];
-
-	/** @var WeakMap<Connection, true>|null */
-	private static ?WeakMap $hooked = null;
 
 	public static function register(Dispatcher $events): void
 	{
@@ -89,11 +90,10 @@ final class Hooks
 		});
 	}
 
-	/** Adds the hooks to Redis, and to the database connections that were opened before register(). */
-	public static function beforeJob(): void
+	public function catchUp(array $open): void
 	{
-		foreach (DatabaseConnections::open() as $connection) {
-			if (!isset(self::$hooked[$connection])) {
+		foreach ($open as $connection) {
+			if (!ConnectionNotes::of($connection)->isHooked) {
 				self::hook($connection);
 			}
 		}
@@ -102,9 +102,9 @@ final class Hooks
 
 	private static function hook(Connection $connection): void
 	{
-		self::$hooked ??= new WeakMap();
-		if (!isset(self::$hooked[$connection])) {
-			self::$hooked[$connection] = true;
+		$notes = ConnectionNotes::of($connection);
+		if (!$notes->isHooked) {
+			$notes->isHooked = true;
 			$connection->beforeExecuting(static function (mixed $query, mixed $bindings, Connection $db): void {
 				Checkpoints::reach();
 				foreach (QueryHooks::$active as $hook) {
