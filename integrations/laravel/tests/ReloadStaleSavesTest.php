@@ -251,6 +251,20 @@ final class ReloadStaleSavesTest extends DatabaseTestCase
 		$this->assertCount(0, Event::getListeners('eloquent.created: ' . Counter::class));
 	}
 
+	public function testALockOnlyResetsTheWildcardsOfTheEventsThatItListensTo(): void
+	{
+		$this->useDatabase('sqlite');
+		$retrieved = 'eloquent.retrieved: ' . Counter::class;
+		// This also empties the cache, which is only kept while it is small.
+		Event::listen('order.*', static fn () => null);
+		$listeners = Event::getListeners('order.paid');
+		$this->assertCount(0, Event::getListeners($retrieved));
+		$this->assertCount(1, self::fenced(static fn () => Event::getListeners($retrieved)));
+		$this->assertCount(0, Event::getListeners($retrieved));
+		// Laravel makes new closures whenever it matches an event again.
+		$this->assertSame($listeners, Event::getListeners('order.paid'));
+	}
+
 	private static function fenced(Closure $work, string $name = 'a'): mixed
 	{
 		return (new Fenced($name))->run($work);

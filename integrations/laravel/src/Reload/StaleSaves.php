@@ -14,6 +14,7 @@ use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\QueryHooks;
+use RedisLock\Laravel\Support\WildcardListeners;
 use RedisLock\Laravel\Writes\ConnectionName;
 use RedisLock\Laravel\Writes\OtherStatement;
 use RedisLock\Pdo\Writes\Scope;
@@ -55,7 +56,7 @@ final class StaleSaves
 		$this->writes = new OwnWrites($this->conversions);
 		$this->unsynced = new UnsyncedSaves();
 		QueryHooks::$active[self::class] = $this->beforeStatement(...);
-		$events?->listen(self::EVENTS, function (string $event, array $payload): void {
+		WildcardListeners::listen($events, self::EVENTS, function (string $event, array $payload): void {
 			$isRead = str_starts_with($event, 'eloquent.retrieved: ') || str_starts_with($event, 'eloquent.created: ');
 			if ($isRead && ($payload[0] ?? null) instanceof Model) {
 				$this->current[$payload[0]] = $this->lastLock;
@@ -80,7 +81,7 @@ final class StaleSaves
 		$running->number = 0;
 		if ($check instanceof self && self::active() === null) {
 			unset(QueryHooks::$active[self::class]);
-			$check->events?->forget(self::EVENTS);
+			WildcardListeners::forget($check->events, self::EVENTS);
 		}
 	}
 

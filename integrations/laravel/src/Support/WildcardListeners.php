@@ -17,24 +17,27 @@ use ReflectionProperty;
  */
 final class WildcardListeners
 {
-	public static function listen(Dispatcher $events, string $pattern, Closure $listener): void
+	/** Searching more events than these for each lock would cost more than it saves. */
+	private const MAX_EVENTS = 50;
+
+	public static function listen(?Dispatcher $events, string $pattern, Closure $listener): void
 	{
-		self::keepOtherMatches($events, $pattern, static fn () => $events->listen($pattern, $listener));
+		self::keepOtherMatches($events, $pattern, static fn () => $events?->listen($pattern, $listener));
 	}
 
-	public static function forget(Dispatcher $events, string $pattern): void
+	public static function forget(?Dispatcher $events, string $pattern): void
 	{
-		self::keepOtherMatches($events, $pattern, static fn () => $events->forget($pattern));
+		self::keepOtherMatches($events, $pattern, static fn () => $events?->forget($pattern));
 	}
 
-	private static function keepOtherMatches(Dispatcher $events, string $pattern, Closure $change): void
+	private static function keepOtherMatches(?Dispatcher $events, string $pattern, Closure $change): void
 	{
-		if ($events::class !== StockDispatcher::class) {
+		$cache = new ReflectionProperty(StockDispatcher::class, 'wildcardsCache');
+		$matches = get_debug_type($events) === StockDispatcher::class ? $cache->getValue($events) : null;
+		if ($matches === null || count($matches) > self::MAX_EVENTS) {
 			$change();
 			return;
 		}
-		$cache = new ReflectionProperty($events, 'wildcardsCache');
-		$matches = $cache->getValue($events);
 		$regex = '/^' . str_replace('\*', '.*', preg_quote($pattern, '/')) . '/s';
 		foreach (preg_grep($regex, array_keys($matches)) ?: [] as $event) {
 			unset($matches[$event]);
