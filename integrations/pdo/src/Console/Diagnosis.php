@@ -49,24 +49,36 @@ final class Diagnosis
 	 */
 	public function examine(string $connection, Closure $connect): array
 	{
-		$finding = static fn (string $severity, string $id, string $what, string $remedy): Finding =>
-			new Finding("fence-table-$id", $severity, $what, $remedy, "database $connection");
+		$findings = [];
+		foreach ($this->results($connect) as [$severity, $id, $what, $remedy]) {
+			$findings[] = new Finding("fence-table-$id", $severity, $what, $remedy, "database $connection");
+		}
+		return $findings;
+	}
+
+	/**
+	 * @param Closure(): array{PDO, string} $connect
+	 * @return list<Result>
+	 */
+	private function results(Closure $connect): array
+	{
 		try {
 			[$pdo, $table] = $connect();
 			$dialect = Dialects::of($pdo, Sql::validTable($table));
 		} catch (Exception | ValueError $problem) {
 			$remedy = 'fenced writes need a working PDO connection to PostgreSQL, MySQL, MariaDB or SQLite';
-			return [$finding($this->isRequired ? 'problem' : 'hint', 'unreachable', $problem->getMessage(), $remedy)];
+			return [[$this->isRequired ? 'problem' : 'hint', 'unreachable', $problem->getMessage(), $remedy]];
 		}
-		$findings = [];
+		$results = [];
 		try {
 			if ($dialect->hasRowSecurity($pdo, forThisRole: true)) {
 				// Even where the probe passes, a policy may hide the floor, or keep old rows from the clean-up.
 				$what = "row-level security applies to $table, but fencing needs access to all of its rows";
-				$findings[] = $finding('warning', 'row-security', $what, sprintf(FenceReader::ROW_SECURITY, $table));
+				$results[] = ['warning', 'row-security', $what, sprintf(FenceReader::ROW_SECURITY, $table)];
 			}
 			self::probe($pdo, $dialect);
-			$results = [
+			return [
+				...$results,
 				...$this->proxy($pdo, $dialect),
 				...self::withinTimeLimit($table, 'unfinished once() IDs', static fn () => self::marks($pdo, $dialect)),
 				...self::deletion($pdo, $dialect, $table),
@@ -83,13 +95,12 @@ final class Diagnosis
 				$remedy = $this->howToCreate . $hint;
 				$what = "the fence table $table was not found"
 					. ($this->isRequired ? '' : '. You only need it for fenced writes and once()');
-				return [$finding($this->isRequired ? 'problem' : 'hint', 'missing', $what, $remedy)];
+				return [[$this->isRequired ? 'problem' : 'hint', 'missing', $what, $remedy]];
 			}
-			$isHidden = $findings !== [] && $problem instanceof PDOException && $dialect->isFailedAssertion($problem);
+			$isHidden = $results !== [] && $problem instanceof PDOException && $dialect->isFailedAssertion($problem);
 			$why = $isHidden ? 'row-level security hides newly inserted rows' : $problem->getMessage();
-			return [...$findings, $finding('problem', 'unusable', "$table: $why", 'see docs/fencing.md')];
+			return [...$results, ['problem', 'unusable', "$table: $why", 'see docs/fencing.md']];
 		}
-		return [...$findings, ...array_map(static fn (array $result) => $finding(...$result), $results)];
 	}
 
 	/** @return list<Result> */
