@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Cache;
 
 use Illuminate\Cache\ArrayStore as BaseArrayStore;
+use Illuminate\Cache\CacheManager;
 use Illuminate\Cache\DatabaseStore;
 use Illuminate\Cache\FileStore;
 use Illuminate\Cache\RedisStore;
@@ -109,7 +110,12 @@ final class LockStores
 	/** @internal Like get(), but it returns the store whatever its driver is. */
 	public function find(?string $name): CacheStore
 	{
-		$store = $this->app->make(Factory::class)->store($name ?? ($this->app->make('config')->get('redislock.store') ?: null))->getStore();
+		$config = $this->app->make('config');
+		$cache = $this->app->make(Factory::class);
+		// Each job passes here. Keys with a dot are slow, and so is the manager's own look-up of its default.
+		$name ??= ($config->get('redislock')['store'] ?? null) ?: null;
+		$name ??= $cache::class === CacheManager::class ? $config->get('cache')['default'] ?? null : null;
+		$store = $cache->store($name)->getStore();
 		// With fence_by_prefix, Once::run() has stored its IDs under a shorter prefix than our store would use.
 		if ($store::class !== RedisStore::class || Settings::isOn('fence_by_prefix')) {
 			return $store;

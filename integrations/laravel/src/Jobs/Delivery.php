@@ -13,6 +13,7 @@ use Illuminate\Support\Facades\Log;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Checkpoint\WorkerProcess;
 use RedisLock\Laravel\Locking\Busy;
+use RedisLock\Laravel\Locking\FollowUps;
 use RedisLock\Laravel\Locking\LockedRun;
 use RedisLock\Laravel\Locking\Terms;
 use RedisLock\Laravel\Locking\TimeLimit;
@@ -120,7 +121,8 @@ final class Delivery
 		$label = JobLabel::from($this->job, $payload, $wakes ? $entry : null);
 		$worker = $this->caller->dedicatedWorker;
 		$process = $worker === null ? null : new WorkerProcess($worker, $this->caller->isDaemon);
-		return new LockedRun($this->work, $this->terms, $this->timeLimit($entry, $payload), $label, $process);
+		$limit = $this->timeLimit($entry, $payload);
+		return new LockedRun($this->work, $this->terms, $this->caller, $limit, $label, $process);
 	}
 
 	/** @param array<mixed> $payload that of the entry */
@@ -146,14 +148,14 @@ final class Delivery
 	private function acquire(LockedRun $run, Admission $admission, ?Job $entry): bool
 	{
 		$isSynchronous = $this->queued instanceof SyncJob;
-		$followUps = $entry instanceof SyncJob && $this->mayFollowCaller($run) ? $run->followUps : null;
-		$isBlocked = $followUps !== null || ($isSynchronous && $run->isHeldByRoute());
+		$mayFollow = $entry instanceof SyncJob && $this->mayFollowCaller($run);
+		$isBlocked = $mayFollow || ($isSynchronous && $run->isHeldByRoute());
 		// Try even then, because the name may mean another lock in another store.
 		if ($admission->acquire($run->acquire(...), $isBlocked ? 0.0 : $run->wait)) {
 			return true;
 		}
-		if ($followUps !== null) {
-			$followUps->add($entry);
+		if ($mayFollow) {
+			app(FollowUps::class)->add($entry);
 			return false;
 		}
 		if ($isSynchronous) {
@@ -170,7 +172,7 @@ final class Delivery
 	/** The caller of dispatchSync() may rely on the job's outcome, and dontRelease() may be meant to end a recursion. */
 	private function mayFollowCaller(LockedRun $run): bool
 	{
-		return $run->followUps?->callerHolds($this->terms)
+		return FollowUps::applyTo($this->terms)
 			&& ($this->job->connection ?? null) !== 'sync' && !SkippedMiddleware::isStandIn($this->queued)
 			&& (!$this->terms->dropsIfHeld || $run->isHeldByRoute());
 	}

@@ -45,10 +45,11 @@ final class Callback
 	public function run(Terms $terms, Closure $minHold): mixed
 	{
 		self::refuseOpenTransaction($terms->fencedConnections());
-		JobRun::recordWorker(new Caller());
+		$caller = new Caller();
+		JobRun::recordWorker($caller);
 		$work = Work::ofCallback($this->label, $this->isRoute);
 		$limit = TimeLimit::ofCallback(app(WorkerTimeout::class));
-		$run = new LockedRun($work, $terms, $limit, JobLabel::ofCallback($this->label));
+		$run = new LockedRun($work, $terms, $caller, $limit, JobLabel::ofCallback($this->label));
 		$hold = 0.0;
 		try {
 			self::acquire($run, $work, $terms);

@@ -7,6 +7,7 @@ namespace RedisLock\Laravel\Locking;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Queue\WorkerOptions;
 use RedisLock\Laravel\Running\RunningLock;
+use RedisLock\Laravel\Support\Environment;
 use Throwable;
 
 /**
@@ -22,10 +23,11 @@ final class FollowUps
 
 	private bool $isRunning = false;
 
-	public function callerHolds(Terms $terms): bool
+	/** Only in a test does "sync" stand in for a real queue. Elsewhere, the caller may rely on the job's outcome. */
+	public static function applyTo(Terms $terms): bool
 	{
 		$isSame = static fn (RunningLock $one): bool => $one->name === $terms->name && $one->limit === $terms->limit;
-		return array_filter(self::held(), $isSame) !== [];
+		return array_filter(self::held(), $isSame) !== [] && Environment::isTest();
 	}
 
 	public function add(SyncJob $job): void

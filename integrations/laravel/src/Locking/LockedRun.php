@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Locking;
 
 use Closure;
+use Illuminate\Contracts\Foundation\Application;
 use Illuminate\Support\Facades\Config;
 use LogicException;
 use RedisLock\Common\Retry\Reacquisition;
@@ -18,9 +19,9 @@ use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Checkpoint\WorkerProcess;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Once\UnfinishedWork;
+use RedisLock\Laravel\Queue\Caller;
 use RedisLock\Laravel\Reload\StaleSaves;
 use RedisLock\Laravel\Running\RunningLock;
-use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\Laravel\Writes\OldSnapshot;
@@ -45,9 +46,6 @@ final class LockedRun
 	/** How many seconds the terms or the settings allow for waiting. */
 	public readonly float $wait;
 
-	/** Null outside tests. */
-	public readonly ?FollowUps $followUps;
-
 	/** It is on the stack from acquire() to release(). */
 	public readonly RunningLock $running;
 
@@ -60,7 +58,8 @@ final class LockedRun
 
 	private readonly float $grace;
 
-	private readonly bool $isTest;
+	/** We keep it, because the work may replace the container. */
+	private readonly Application $app;
 
 	/** @var list<string> */
 	private readonly array $connections;
@@ -72,6 +71,7 @@ final class LockedRun
 	public function __construct(
 		private readonly Work $work,
 		private readonly Terms $terms,
+		private readonly Caller $caller,
 		TimeLimit $limit,
 		string $label,
 		?WorkerProcess $worker = null,
@@ -82,13 +82,11 @@ final class LockedRun
 		$this->wait = $terms->wait ?? (float) Settings::seconds('fenced.wait', $settings);
 		$this->grace = $terms->grace ?? (float) Settings::seconds('fenced.grace', $settings);
 		$this->connections = $terms->fencedConnections();
-		$this->isTest = Environment::isTest();
-		// Only in a test does "sync" stand in for a real queue. Elsewhere, the caller may rely on the job's outcome.
-		$this->followUps = $this->isTest ? app(FollowUps::class) : null;
+		$this->app = app();
 		WorkReports::check($work, $terms, $settings);
 		// Work that has lost its lock must not wait for the lock of the work that it starts.
 		Checkpoints::reach();
-		[$lock, $this->store] = $this->plan->lockAndStore(new LockStores(app()), $label);
+		[$lock, $this->store] = $this->plan->lockAndStore(new LockStores($this->app), $label);
 		$this->lock = $lock;
 		$tenant = $this->store?->lockPrefix();
 		$this->running = new RunningLock(
@@ -155,8 +153,7 @@ final class LockedRun
 	 */
 	public function requireTable(): void
 	{
-		// A test may have no database at all.
-		if ($this->connections !== [] && !$this->isTest) {
+		if ($this->connections !== []) {
 			$name = (string) (Config::getFacadeRoot()->get('database')['default'] ?? '');
 			if (in_array($name, $this->connections, true)) {
 				TableAccess::require($name, $this->terms->fencesByDefault());
@@ -180,16 +177,18 @@ final class LockedRun
 	/** @param float $minHold as for GuardedMutex::release() */
 	public function release(float $minHold): void
 	{
-		SpareSession::close();
-		$this->running->reacquisition?->end();
-		$minHold = $this->running->reacquisition?->minHold($minHold) ?? $minHold;
 		try {
+			SpareSession::close();
+			$this->running->reacquisition?->end();
+			$minHold = $this->running->reacquisition?->minHold($minHold) ?? $minHold;
 			if ($this->running->acquiredAt !== null) {
 				$this->giveBack(hrtime(true) / 1e9 - $this->running->acquiredAt, $minHold);
 			}
 		} finally {
 			$this->running->end();
-			$this->followUps?->afterRelease();
+			if ($this->app->resolved(FollowUps::class)) {
+				$this->app->make(FollowUps::class)->afterRelease();
+			}
 		}
 	}
 
@@ -202,7 +201,7 @@ final class LockedRun
 				if ($this->connections !== []) {
 					$queued = UnfinishedWork::begin($running);
 					$running->confirm = (new Confirmation($running))->mayGoOn(...);
-					StaleSaves::begin($running);
+					StaleSaves::begin($running, $this->caller);
 				}
 				if ($this->terms->limit === null) {
 					OldSnapshot::begin($running);

@@ -11,6 +11,7 @@ use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Query\Builder;
 use Illuminate\Support\Testing\Fakes\EventFake;
 use RedisLock\Common\Support\Printable;
+use RedisLock\Laravel\Queue\Caller;
 use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\CallStack;
 use RedisLock\Laravel\Support\QueryHooks;
@@ -65,13 +66,15 @@ final class StaleSaves
 	}
 
 	/** Call it before the code of a fenced lock, and call end() even if it throws. */
-	public static function begin(RunningLock $running): void
+	public static function begin(RunningLock $running, Caller $caller): void
 	{
 		$events = Model::getEventDispatcher();
 		$check = self::active() ?? new self($events instanceof EventFake ? $events->dispatcher : $events);
 		$running->saves = $check;
 		$running->number = ++$check->lastLock;
-		$check->unsynced->addRunning();
+		if ($caller->isObserver) {
+			$check->unsynced->addRunning();
+		}
 	}
 
 	public static function end(RunningLock $running): void

@@ -26,11 +26,6 @@ final class UnsyncedSaves
 	/** Adds the models whose observers are running. Call it before the locked code can change them. */
 	public function addRunning(): void
 	{
-		// Arguments make a backtrace much more expensive, and few locks are taken in an observer.
-		$methods = array_column(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS), 'function');
-		if (!in_array('finishSave', $methods, true) && !in_array('fireModelEvent', $methods, true)) {
-			return;
-		}
 		foreach (debug_backtrace() as $frame) {
 			$isAfterWrite = $frame['function'] === 'finishSave'
 				|| ($frame['function'] === 'fireModelEvent' && ($frame['args'][0] ?? null) === 'updated');

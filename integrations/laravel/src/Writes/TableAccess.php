@@ -14,6 +14,7 @@ use PDO;
 use PDOException;
 use PDOStatement;
 use RedisLock\Laravel\Support\DatabaseConnections;
+use RedisLock\Laravel\Support\Environment;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Table\RawConnection;
 use ReflectionMethod;
@@ -46,7 +47,8 @@ final class TableAccess
 		$isConnected = $db?->getRawPdo() instanceof PDO;
 		$settings = Config::getFacadeRoot()->get('database')['connections'][$name] ?? [];
 		$place = serialize([$name, array_filter((array) $settings, is_scalar(...))]);
-		if (isset(self::$found[$place]) && !($isByDefault && $isConnected)) {
+		// A test may have no database at all.
+		if (isset(self::$found[$place]) ? !($isByDefault && $isConnected) : Environment::isTest()) {
 			return;
 		}
 		try {
