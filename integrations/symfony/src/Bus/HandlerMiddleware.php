@@ -9,7 +9,7 @@ use Closure;
 use LogicException;
 use Psr\Log\LoggerInterface;
 use Psr\Log\NullLogger;
-use RedisLock\Symfony\Messenger\LockMiddleware;
+use RedisLock\Symfony\Handling\Dispatches;
 use RedisLock\Symfony\Messenger\MessageLock;
 use ReflectionFunction;
 use ReflectionParameter;
@@ -40,7 +40,7 @@ use Throwable;
 final class HandlerMiddleware implements MiddlewareInterface
 {
 	public function __construct(
-		private readonly LockMiddleware $locks,
+		private readonly Dispatches $dispatches,
 		private readonly ?LoggerInterface $logger,
 		private readonly HandlersLocatorInterface $handlers,
 	) {
@@ -48,7 +48,7 @@ final class HandlerMiddleware implements MiddlewareInterface
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
-		$this->locks->beforeHandler();
+		$this->dispatches->current()?->beginHandler();
 		$arguments = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
 		if (!($arguments[0] ?? null) instanceof MessageLock) {
 			try {

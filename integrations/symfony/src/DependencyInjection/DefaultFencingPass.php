@@ -10,7 +10,6 @@ use RedisLock\Symfony\Handling\FencedWrites;
 use RedisLock\Symfony\Handling\Readiness;
 use RedisLock\Symfony\Requirements\Requirements;
 use RedisLock\Symfony\Writes\Databases;
-use Symfony\Component\DependencyInjection\Argument\ServiceClosureArgument;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Reference;
@@ -53,8 +52,6 @@ final class DefaultFencingPass implements CompilerPassInterface
 		$container->register(Readiness::class, Readiness::class)
 			->setArguments([new Reference(Databases::class), new Reference(FailureTransports::class), false])
 			->addTag('kernel.event_listener', ['event' => WorkerStartedEvent::class, 'method' => 'onStart']);
-		$container->findDefinition(MiddlewarePass::UNDECORATED)
-			->setArgument('$readiness', new ServiceClosureArgument(new Reference(Readiness::class)));
 	}
 
 	/**

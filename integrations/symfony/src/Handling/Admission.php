@@ -8,7 +8,6 @@ use Closure;
 use Psr\Log\LoggerInterface;
 use RedisLock\Common\Support\Holder;
 use RedisLock\Common\Support\Printable;
-use RedisLock\Common\Support\Report;
 use RedisLock\LockProvider;
 use RedisLock\Symfony\Locks\LockName;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
@@ -43,25 +42,18 @@ final class Admission
 		private readonly Closure $client,
 		private readonly Requeue $requeue,
 		private readonly Redelivery $redelivery,
-		private readonly ?Closure $deduplication,
 		private readonly ?LoggerInterface $logger,
+		private readonly ?Closure $deduplication = null,
 	) {
 	}
 
 	/** @throws UnsendableException */
-	public function resolve(Dispatch $dispatch, Requirement $required, Envelope $envelope): Envelope
-	{
-		$message = $envelope->getMessage();
-		if ($required->wait > 0.0 && $dispatch->isRunningUnder($required->name)) {
-			$work = $message instanceof Callback ? "the callback at $message->label" : get_debug_type($message);
-			Report::ofOwnLock($work)->log(fn (string $line) => $this->logger?->warning($line));
-		}
-		if ($message instanceof Callback) {
-			$owner = $dispatch->isRunningUnder($required->name) ? 'the code that called run()' : 'another owner';
-			$context = Printable::context(['callback' => $message->label, 'lock' => $required->name]);
-			$this->logger?->info('Callback {callback}: lock "{lock}" is already held.', $context);
-			throw new LockHeldElsewhereException($required->name, 'the callback has not run', $owner);
-		}
+	public function resolve(
+		Dispatch $dispatch,
+		Requirement $required,
+		Envelope $envelope,
+		bool $isBehindMiddleware,
+	): Envelope {
 		$holder = Holder::find(($this->client)(), LockName::fit($required->name));
 		$context = self::context($required, $envelope, $holder);
 		// A sync:// transport would handle it again at once, deeper and deeper.
@@ -93,7 +85,7 @@ final class Admission
 			return $left;
 		}
 		$copy = self::limitCopies($dispatch, $envelope, $holder);
-		[$delay, $count] = $this->requeue->send($copy, $required->name, $dispatch->isBehindMiddleware);
+		[$delay, $count] = $this->requeue->send($copy, $required->name, $isBehindMiddleware);
 		$this->logger?->info(
 			'Message {class}: lock "{lock}" is already held. The message was requeued with a delay of {delay_ms} ms '
 				. '(requeue {count}). Holder: {holder}.',
@@ -102,10 +94,12 @@ final class Admission
 		return $envelope->with(new RequeuedStamp($required->name, $delay));
 	}
 
-	/** Whether the Scheduler's own worker handles the message, and has not passed it to a queue. */
-	public function isScheduledRun(Envelope $envelope): bool
+	/** @return ScheduledRun|null null: the message is no scheduled run that may have to wait for its lock */
+	public function beginScheduledRun(Requirement $required, Envelope $envelope): ?ScheduledRun
 	{
-		return ScheduledRun::isScheduled($envelope) && !$this->requeue->isPossible($envelope);
+		return $this->isScheduledRun($envelope) && !$required->dropIfHeld
+			? ScheduledRun::begin(($this->client)(), $required, $envelope)
+			: null;
 	}
 
 	/**
@@ -161,11 +155,17 @@ final class Admission
 	private static function limitCopies(Dispatch $dispatch, Envelope $envelope, ?Holder $holder): Envelope
 	{
 		$meetsItself = MessageLabel::matches($envelope, $holder->label ?? '');
-		if ($dispatch->mustStay || ($meetsItself && RequeueCount::OwnDelivery->of($envelope) > 0)) {
-			$dispatch->mustStay = true;
+		if ($dispatch->mustStay() || ($meetsItself && RequeueCount::OwnDelivery->of($envelope) > 0)) {
+			$dispatch->forbidCopies();
 			throw new UnsendableException('It is already the copy of a message that was delivered again.');
 		}
 		return $meetsItself ? RequeueCount::OwnDelivery->set($envelope, 1) : $envelope;
+	}
+
+	/** Whether the Scheduler's own worker handles the message, and has not passed it to a queue. */
+	private function isScheduledRun(Envelope $envelope): bool
+	{
+		return ScheduledRun::isScheduled($envelope) && !$this->requeue->isPossible($envelope);
 	}
 
 	private function leaveToHolder(Requirement $required, Envelope $envelope, ?Holder $holder): ?Envelope

@@ -5,74 +5,72 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Handling;
 
 use Closure;
+use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Requirements\Requirement;
+use RedisLock\Symfony\Support\Connections;
 use RedisLock\Symfony\Support\SafePoint;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
-use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Symfony\Component\Messenger\Stamp\SentStamp;
 use Throwable;
 
 /**
- * One message's way through the middleware, including the second pass that sync:// makes. Locks are released at its
- * end, when the middleware has committed.
+ * The state of one message on its way through the middleware, including the second pass that sync:// makes, or of one
+ * call of run(). Only this class changes that state. It also decides when a lock is released: the middleware commits,
+ * then a fenced batch is acknowledged, and then the locks of finished handlers are released.
  *
  * @internal
+ * @phpstan-type Comparison array{array<int, array<class-string, array<string, object>>>, array<string, mixed>}
  */
 final class Dispatch
 {
-	/** The transport from which a worker has received this message, or the one whose handler has sent it. */
-	public ?string $queue = null;
-
-	/** The message's own lock. */
-	public ?HeldLock $held = null;
+	/** The work's own lock. */
+	private ?HeldLock $held = null;
 
 	/** The lock belongs to an enclosing message, which releases it. */
-	public bool $isBorrowed = false;
+	private bool $isBorrowed = false;
 
-	public ?Claim $claim = null;
-
-	/** Until the message is handled, or turns out not to need that lock. */
-	public ?EarlyLock $early = null;
-
-	/** The name of the lock with which the message was expected to be handled here, before any middleware ran. */
-	public ?string $expectedLock = null;
-
-	/** The lock and the claim came before the middleware, so what it has read is current. */
-	public bool $isLockedFirst = false;
-
-	/** Middleware of the application runs before the lock is acquired, and so ends after a requeue. */
-	public bool $isBehindMiddleware = false;
-
-	/** @var array<string, mixed>|null the databases that the entities were compared with before the middleware */
-	public ?array $comparedWith = null;
-
-	/** @var array<int, array<class-string, array<string, object>>> those entities, as in Databases::loadedEntities() */
-	public array $compared = [];
+	private ?Claim $claim = null;
 
 	/** Fences the middleware of a synchronous message. */
-	public ?Scope $scope = null;
+	private ?Scope $scope = null;
 
-	/** The message, while the rest of the bus runs under its lock. */
-	public ?object $running = null;
+	/** Until the message is handled, or turns out not to need that lock. */
+	private ?EarlyLock $early = null;
 
-	/** What that message was locked with. */
-	public ?Requirement $runningWith = null;
+	/** The name of the lock with which the message was expected to be handled here, before any middleware ran. */
+	private ?string $expectedLock = null;
+
+	/** The lock and the claim came before the middleware, so what it has read is current. */
+	private bool $isLockedFirst = false;
+
+	/** @var Comparison|null the entities that were loaded before the middleware, and the databases they came from */
+	private ?array $comparison = null;
+
+	/** The work's subject, while the rest of the bus or the callback runs under the lock. */
+	private ?object $running = null;
+
+	/** What that work was locked with. */
+	private ?Requirement $runningWith = null;
 
 	/** The rest of the bus has begun under the lock, and LockGate has not refused the message. */
-	public bool $mayHaveRun = false;
+	private bool $mayHaveRun = false;
 
 	/** The message has met its own earlier delivery for the second time, so no further copy may be made. */
-	public bool $mustStay = false;
+	private bool $mustStay = false;
+
+	/** A transaction was open before the middleware, and so will outlast it. */
+	private readonly bool $isInSendersTransaction;
 
 	/** Whether the handler began inside a transaction; null before the handler. */
-	public ?bool $inTransaction = null;
+	private ?bool $inTransaction = null;
 
 	/** @var list<Closure(?Throwable): void> acknowledgements of a fenced batch, which wait for the commit */
-	public array $acknowledgements = [];
+	private array $acknowledgements = [];
 
 	/**
 	 * @var array<array-key, array<int, HeldLock>> locks whose handlers have finished, and whose work may be
@@ -81,14 +79,248 @@ final class Dispatch
 	private array $finished = [];
 
 	/**
+	 * @param string|null $queue the transport from which a worker has received this message, or the one that sent it
 	 * @param bool $mayLockLate the application has a database, which middleware may read before the lock is acquired
-	 * @param bool $isInSendersTransaction a transaction was open before the middleware, and so will outlast it
 	 */
 	public function __construct(
 		public readonly ?self $parent,
+		public readonly ?string $queue,
 		public readonly bool $mayLockLate,
-		private readonly bool $isInSendersTransaction,
+		private readonly Checkpoints $checkpoints,
+		private readonly Connections $connections,
 	) {
+		$this->isInSendersTransaction = $connections->isInTransaction();
+	}
+
+	/**
+	 * Runs the dispatch from its start to its end. A refused write fails the message, even if a middleware has
+	 * swallowed or hidden it.
+	 *
+	 * @template T
+	 * @param Closure(self): T $steps
+	 * @return T
+	 */
+	public function run(Closure $steps): mixed
+	{
+		$handled = null;
+		$problem = null;
+		try {
+			try {
+				$result = SafePoint::throughDispatch(fn (): mixed => $steps($this));
+			} catch (Throwable $failure) {
+				$this->scope?->run(static fn () => throw $failure, static fn (): bool => false);
+				throw $failure;
+			}
+			$this->scope?->run(
+				static fn () => null,
+				fn (): bool => $this->acknowledgements !== [] || Work::waitsInBatch($result),
+			);
+			return $handled = $result;
+		} catch (Throwable $problem) {
+			throw $problem;
+		} finally {
+			$this->end(Work::waitsInBatch($handled), $problem);
+		}
+	}
+
+	public function expectLock(?string $name): void
+	{
+		$this->expectedLock ??= $name;
+	}
+
+	/**
+	 * @param Closure(): mixed $acquire
+	 * @param Closure(): ?Comparison $compare brings the loaded entities up to date
+	 */
+	public function lockEarly(object $message, Requirement $required, Closure $acquire, Closure $compare): void
+	{
+		$early = $this->early = new EarlyLock($message, $required, $this->hasFinished($required->name));
+		Uninterrupted::run(static function () use ($acquire, $early): void {
+			try {
+				$acquire();
+			} catch (Throwable $failure) {
+				$early->failure = $failure;
+			}
+		});
+		if ($this->claim !== null && $early->failure === null) {
+			$this->comparison = $compare() ?? $this->comparison;
+		}
+		$this->isLockedFirst = $this->held !== null && $early->failure === null;
+	}
+
+	/** @param Requirement|null $required what the message needs after the middleware */
+	public function reviseEarlyLock(object $message, ?Requirement $required): void
+	{
+		if ($this->early?->suits($message, $required) === false) {
+			$this->giveUpEarlyLock($required);
+		}
+	}
+
+	/** @param Requirement|null $next what the message needs instead */
+	public function giveUpEarlyLock(?Requirement $next): void
+	{
+		[$early, $claim] = [$this->early, $this->claim];
+		$isTakenOver = $next !== null && $next->name === $early?->required->name;
+		$this->scope?->close();
+		$this->early = null;
+		// A later claim, our own or a worker's, would get the middleware's commit refused.
+		$this->claim = $isTakenOver && $next->fenceWrites ? $claim : null;
+		$awaitsCommit = $early?->isInherited || ($claim !== null && $this->connections->isInTransaction());
+		$this->isLockedFirst = $isTakenOver && $this->held?->lock->mayGoOn() && $this->held->mutex->isHeld()
+			&& ($claim !== null || !$next->fenceWrites);
+		$this->letGo($isTakenOver || $awaitsCommit);
+	}
+
+	/**
+	 * Makes the early attempt count, now that the message is handled here. It throws what that attempt has thrown.
+	 *
+	 * @return bool whether there was one
+	 */
+	public function confirmEarlyLock(): bool
+	{
+		[$early, $this->early] = [$this->early, null];
+		return $early?->failure === null ? $early !== null : throw $early->failure;
+	}
+
+	public function hold(HeldLock $held, bool $isBorrowed): void
+	{
+		$this->held = $held;
+		$this->isBorrowed = $isBorrowed;
+		$this->checkpoints->add($held->lock);
+	}
+
+	public function fence(Claim $claim, ?Scope $ofMiddleware): void
+	{
+		$this->claim = $claim;
+		$this->scope = $ofMiddleware;
+	}
+
+	/** Releases the lock of work that will not run, without a minimum hold. */
+	public function giveUpLock(): void
+	{
+		$this->scope?->close();
+		$this->claim = null;
+		$this->isLockedFirst = false;
+		// It may have been left by an earlier message, whose work is not committed yet.
+		$this->letGo($this->connections->isInTransaction());
+	}
+
+	public function forbidCopies(): void
+	{
+		$this->mustStay = true;
+	}
+
+	/**
+	 * @template T
+	 * @param Closure(): T $steps reload the entities, and run the rest of the bus or the callback
+	 * @return T
+	 */
+	public function runLocked(object $subject, Requirement $required, Closure $steps): mixed
+	{
+		$held = $this->held;
+		assert($held !== null);
+		try {
+			$this->running = $subject;
+			$this->runningWith = $required;
+			$result = $steps();
+			if ($this->isBorrowed) {
+				$held->minHoldOfBorrowers = max($held->minHoldOfBorrowers, $required->minHold);
+			}
+			$this->checkpoints->afterHandler($held->lock);
+			return $result;
+		} finally {
+			$this->running = null;
+			$this->runningWith = null;
+		}
+	}
+
+	public function beginWork(): void
+	{
+		$this->mayHaveRun = true;
+	}
+
+	public function refuseAtGate(object $message): void
+	{
+		// Another message may come from the handler, through a bus that has only a gate.
+		$this->mayHaveRun = $this->running !== $message;
+	}
+
+	public function beginHandler(): void
+	{
+		$this->inTransaction = $this->connections->isInTransaction();
+	}
+
+	/** @param Closure(?Throwable): void $acknowledge */
+	public function acknowledgeAtEnd(Closure $acknowledge): void
+	{
+		$this->acknowledgements[] = $acknowledge;
+	}
+
+	/** Keeps the lock of a finished handler until this dispatch ends. */
+	public function addFinished(HeldLock $held): void
+	{
+		$this->finished[$held->lock->name][spl_object_id($held)] = $held;
+	}
+
+	/** Removes and returns a lock that only waits for the commit, so that the next message need not wait for it. */
+	public function takeFinished(string $name): ?HeldLock
+	{
+		foreach ($this->finished[$name] ?? [] as $id => $held) {
+			if ($held->minHold <= $held->age() / 1e9 && $held->lock->mayGoOn() && $held->mutex->isHeld()) {
+				unset($this->finished[$name][$id]);
+				return $held;
+			}
+		}
+		return $this->parent?->takeFinished($name);
+	}
+
+	public function held(): ?HeldLock
+	{
+		return $this->held;
+	}
+
+	public function claim(): ?Claim
+	{
+		return $this->claim;
+	}
+
+	public function nameOfEarlyLock(): ?string
+	{
+		return $this->early?->required->name;
+	}
+
+	/** @return Comparison|null null: the entities may be outdated */
+	public function comparison(): ?array
+	{
+		return $this->isLockedFirst && $this->claim !== null ? $this->comparison : null;
+	}
+
+	public function isRunning(object $message): bool
+	{
+		return $this->running === $message;
+	}
+
+	public function runningWith(): ?Requirement
+	{
+		return $this->runningWith;
+	}
+
+	public function mayHaveRun(): bool
+	{
+		return $this->mayHaveRun;
+	}
+
+	public function mustStay(): bool
+	{
+		return $this->mustStay;
+	}
+
+	/** Whether middleware may have read the database before this lock is acquired. */
+	public function isTooLateFor(Requirement $required): bool
+	{
+		// A middleware may try a fenced message again, because that gets current data as in its sender's transaction.
+		$isExpected = $this->expectedLock === $required->name && $required->fenceWrites;
+		return $this->mayLockLate && !$this->isLockedFirst && !$isExpected;
 	}
 
 	/** Whether an inner lock lasts until the open transaction ends, as it does under doctrine_transaction. */
@@ -118,7 +350,7 @@ final class Dispatch
 	/** Whether the handler of this message or of an enclosing one runs under the lock. */
 	public function isRunningUnder(string $name): bool
 	{
-		return ($this->running !== null && $this->held?->lock->name === $name) || $this->parent?->isRunningUnder($name);
+		return $this->runningWith?->name === $name || $this->parent?->isRunningUnder($name);
 	}
 
 	/** The enclosing message that holds this lock, if its handler has not begun. */
@@ -130,54 +362,74 @@ final class Dispatch
 		return $this->parent->early === null ? null : $this->parent;
 	}
 
-	public function addFinished(HeldLock $held): void
-	{
-		$this->finished[$held->lock->name][spl_object_id($held)] = $held;
-	}
-
-	/** @return list<HeldLock> */
-	public function finishedLocks(): array
-	{
-		return array_merge(...array_values($this->finished));
-	}
-
-	public function forgetFinished(): void
-	{
-		$this->finished = [];
-	}
-
 	/** Whether this lock only waits for the commit. */
-	public function hasFinished(string $name): bool
+	private function hasFinished(string $name): bool
 	{
 		return !empty($this->finished[$name]) || $this->parent?->hasFinished($name);
 	}
 
-	/** Removes and returns a lock that only waits for the commit, so that the next message need not wait for it. */
-	public function takeFinished(string $name): ?HeldLock
+	/** @return list<HeldLock> */
+	private function finishedLocks(): array
 	{
-		foreach ($this->finished[$name] ?? [] as $id => $held) {
-			if ($held->minHold <= $held->age() / 1e9 && $held->lock->mayGoOn() && $held->mutex->isHeld()) {
-				unset($this->finished[$name][$id]);
-				return $held;
-			}
-		}
-		return $this->parent?->takeFinished($name);
+		return array_merge(...array_values($this->finished));
 	}
 
-	/**
-	 * Runs the middleware. A refused write fails the message, even if a middleware has swallowed or hidden it.
-	 *
-	 * @param Closure(): Envelope $middleware
-	 */
-	public function run(Closure $middleware): Envelope
+	private function letGo(bool $awaitsCommit): void
 	{
-		try {
-			$handled = SafePoint::throughDispatch($middleware);
-		} catch (Throwable $problem) {
-			$fail = static fn (): Envelope => throw $problem;
-			return $this->scope === null ? $fail() : $this->scope->run($fail, static fn (): bool => false);
+		$held = $this->isBorrowed ? null : $this->held;
+		$this->scope = null;
+		$this->held = null;
+		$this->isBorrowed = false;
+		if ($held === null) {
+			return;
 		}
-		$isInBatch = fn (): bool => $this->acknowledgements !== [] || $handled->last(NoAutoAckStamp::class) !== null;
-		return $this->scope?->run(static fn (): Envelope => $handled, $isInBatch) ?? $handled;
+		$this->checkpoints->remove($held->lock);
+		if ($awaitsCommit) {
+			$this->addFinished($held);
+		} else {
+			Uninterrupted::run($held->end(...));
+		}
+	}
+
+	/** Releases the locks of finished handlers, or leaves that to an enclosing message whose transaction is open. */
+	private function end(bool $waitsInBatch, ?Throwable $problem): void
+	{
+		$this->scope?->close();
+		foreach ($this->acknowledgements as $acknowledge) {
+			$acknowledge($problem);
+		}
+		foreach ($problem === null ? [] : $this->finishedLocks() as $held) {
+			// Its work is rolled back.
+			$held->minHold = 0.0;
+		}
+		$own = $this->isBorrowed ? null : $this->held;
+		if ($own !== null) {
+			$this->checkpoints->remove($own->lock);
+			// HandlerGuard does not see a flush that is stopped in the middleware around it.
+			if ($problem !== null && ($own->lock->timesStopped() > 0 || $this->claim?->refusal !== null)) {
+				$this->connections->markStale();
+			}
+			if (!$waitsInBatch && $own->finish($problem !== null)) {
+				$this->addFinished($own);
+			}
+			if ($this->early !== null && $problem === null) {
+				// A middleware has ended the dispatch before the handler.
+				$own->minHold = $own->minHoldOfBorrowers;
+			}
+		}
+		if ($this->finished === []) {
+			return;
+		}
+		$finished = $this->finishedLocks();
+		$this->finished = [];
+		$heir = $this->parent?->inTransaction === false ? null : $this->parent;
+		$awaitCommit = $heir !== null && $this->connections->isInTransaction();
+		foreach ($finished as $held) {
+			if ($awaitCommit) {
+				$heir->addFinished($held);
+			} else {
+				$held->end();
+			}
+		}
 	}
 }

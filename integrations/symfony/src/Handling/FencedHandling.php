@@ -33,7 +33,7 @@ final class FencedHandling
 
 	public function acknowledge(AckStamp $stamp, Envelope $envelope, ?Throwable $problem): void
 	{
-		$isCommitted = $this->scope->refusal() === null && array_sum($this->connections->transactionLevels()) === 0;
+		$isCommitted = $this->scope->refusal() === null && !$this->connections->isInTransaction();
 		$this->acknowledgements[] = [$stamp, $envelope, $problem, $isCommitted];
 	}
 

@@ -10,7 +10,6 @@ use Doctrine\ORM\UnitOfWork;
 use PDO;
 use RedisLock\Client;
 use RedisLock\Internal;
-use RedisLock\LockProvider;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
@@ -41,9 +40,10 @@ use WeakMap;
 use WeakReference;
 
 /**
- * Handles a message with its database writes fenced.
+ * Runs a message or a callback with its database writes fenced.
  *
  * @internal
+ * @phpstan-import-type Comparison from Dispatch
  */
 final class FencedWrites
 {
@@ -75,10 +75,10 @@ final class FencedWrites
 		$this->reloader = new Reloader($databases, $connections, $sessionUser);
 	}
 
-	public function claim(string $name, int $fence, LockProvider $client): Claim
+	public function claim(HeldLock $held): Claim
 	{
-		$tenant = $client instanceof Client ? Internal::settings($client)['prefix'] : null;
-		return new Claim($name, $fence, $this->prefix->get(), $tenant);
+		$tenant = $held->client instanceof Client ? Internal::settings($held->client)['prefix'] : null;
+		return new Claim($held->lock->name, $held->fence, $this->prefix->get(), $tenant);
 	}
 
 	public function successorCheck(Claim $claim): SuccessorCheck
@@ -93,7 +93,7 @@ final class FencedWrites
 	}
 
 	/** Refuses a message whose sender's transaction would hide the previous holder's writes. Call it before any query. */
-	public function refuseOldSnapshot(Claim $claim, Envelope $envelope): void
+	public function refuseOldSnapshot(Claim $claim, Work $work): void
 	{
 		foreach ($this->databases->names as $name) {
 			$connection = $this->databases->connection($name);
@@ -104,7 +104,7 @@ final class FencedWrites
 				throw $connection->convertException($problem);
 			}
 			if ($misses) {
-				throw new OldSnapshotException(get_debug_type($envelope->getMessage()) . ' was not handled, because '
+				throw new OldSnapshotException($work->name() . ' was not handled, because '
 					. "another holder has used its lock since the transaction on the connection \"$name\" began to "
 					. 'read. Repeat that transaction. To avoid this, use READ COMMITTED, or dispatch the message '
 					. 'outside the transaction.');
@@ -112,19 +112,21 @@ final class FencedWrites
 		}
 	}
 
-	public function readBeforeMiddleware(Dispatch $dispatch, Envelope $envelope): void
+	/** @return Comparison|null null: the entities were not compared */
+	public function readBeforeMiddleware(Dispatch $dispatch, Work $work): ?array
 	{
-		$dispatch->compared = array_filter(array_map(array_filter(...), $this->databases->loadedEntities()));
+		$entities = array_filter(array_map(array_filter(...), $this->databases->loadedEntities()));
 		try {
-			if ($this->readCurrentData($dispatch, $envelope)) {
-				$dispatch->comparedWith = $dispatch->compared === [] ? [] : $this->currentDatabases();
+			if ($this->readCurrentData($dispatch, $work)) {
+				return [$entities, $entities === [] ? [] : $this->currentDatabases()];
 			}
 		} catch (CannotFenceException | TableNotFoundException $missing) {
 			// A middleware may yet switch to a tenant that has the table. If none does, the handler's attempt fails.
-			if (array_sum($this->connections->transactionLevels()) > 0) {
+			if ($this->connections->isInTransaction()) {
 				throw $missing;
 			}
 		}
+		return null;
 	}
 
 	public function hasBatches(): bool
@@ -133,14 +135,17 @@ final class FencedWrites
 	}
 
 	/**
+	 * Prepares the run of a message that may set off a batch, or be put aside in one.
+	 *
 	 * @param Claim|null $claim null: the message is not fenced, though it may set off a batch of messages that are
-	 * @param Closure(Envelope): Envelope $handle
+	 * @param Closure(Envelope, list<Claim>=, (Closure(Envelope): bool)|null=): Envelope $run also gets the claims of
+	 *        that batch, and the $settle for run()
 	 */
-	public function run(Dispatch $dispatch, Envelope $envelope, ?Claim $claim, Closure $handle): Envelope
+	public function withBatch(Envelope $envelope, ?Claim $claim, Closure $run): Envelope
 	{
-		$claims = array_filter([$claim, ...$this->batchOf($envelope)]);
-		if ($claims === []) {
-			return $handle($envelope);
+		$batch = $this->batchOf($envelope);
+		if ($claim === null && $batch === []) {
+			return $run($envelope);
 		}
 		$stamp = $envelope->last(AckStamp::class);
 		$isSettled = $envelope->last(FlushBatchHandlersStamp::class) !== null;
@@ -156,33 +161,54 @@ final class FencedWrites
 			};
 			$envelope = $envelope->withoutAll(AckStamp::class)->with(new AckStamp($acknowledge));
 		}
-		$work = function () use ($dispatch, $handle, $envelope, $claim, $stamp, &$isSettled): Envelope {
-			$this->readCurrentData($dispatch, $envelope);
-			$handled = $handle($envelope);
+		try {
+			// A message in a batch fails through its acknowledgement, and must not fail twice.
+			return $run($envelope, $batch, function (Envelope $handled) use ($stamp, $claim, &$isSettled): bool {
+				return $this->putAside($handled, $stamp, $claim) || $isSettled;
+			});
+		} catch (HandlerFailedException $failure) {
+			// Another handler of the message has failed, and the batch handler still has it.
+			$this->putAside($failure->getEnvelope(), $stamp, $claim);
+			$isRefused = array_filter(array_column(array_filter([$claim, ...$batch]), 'refusal')) !== [];
+			throw $isRefused ? $this->withoutLateSuccesses($failure) : $failure;
+		}
+	}
+
+	/**
+	 * @template T
+	 * @param array<Claim> $claims
+	 * @param Closure(): T $handler
+	 * @param (Closure(T): bool)|null $settle gets the result, and says whether an acknowledgement reports a refusal
+	 * @return T
+	 */
+	public function run(Dispatch $dispatch, Work $work, array $claims, Closure $handler, ?Closure $settle): mixed
+	{
+		if ($claims === []) {
+			return $handler();
+		}
+		$isSettled = false;
+		$job = function () use ($dispatch, $work, $handler, $settle, &$isSettled): mixed {
+			$this->readCurrentData($dispatch, $work);
+			$result = $handler();
 			OutdatedEntities::noteEndOfWork();
-			$isSettled = $this->putAside($handled, $stamp, $claim) || $isSettled;
-			return $handled;
+			$isSettled = $settle !== null && $settle($result);
+			return $result;
 		};
 		$outer = $this->running;
 		$scope = Scope::open($claims, $this->databases->names);
 		$running = $this->running = new FencedHandling($scope, $this->connections);
 		try {
-			// A message in a batch fails through its acknowledgement, and must not fail twice.
-			return $scope->run($work, static function () use (&$isSettled): bool {
+			return $scope->run($job, static function () use (&$isSettled): bool {
 				return $isSettled;
 			});
-		} catch (HandlerFailedException $failure) {
-			// Another handler of the message has failed, and the batch handler still has it.
-			$this->putAside($failure->getEnvelope(), $stamp, $claim);
-			throw $scope->refusal() === null ? $failure : $this->withoutLateSuccesses($failure);
 		} finally {
 			$this->running = $outer;
 			$running->rollBackIfRefused();
-			if ($scope->refusal() !== null || $dispatch->held?->lock->timesStopped() > 0) {
+			if ($scope->refusal() !== null || $dispatch->held()?->lock->timesStopped() > 0) {
 				$this->reloader->discardUnflushed();
 			}
 			if ($running->acknowledgements !== []) {
-				$dispatch->acknowledgements[] = $running->sendAcknowledgements(...);
+				$dispatch->acknowledgeAtEnd($running->sendAcknowledgements(...));
 			}
 		}
 	}
@@ -192,30 +218,35 @@ final class FencedWrites
 	 *
 	 * @return bool whether it has compared the entities
 	 */
-	private function readCurrentData(Dispatch $dispatch, Envelope $envelope): bool
+	private function readCurrentData(Dispatch $dispatch, Work $work): bool
 	{
-		$hasCompared = $dispatch->isLockedFirst && $dispatch->claim !== null && $dispatch->comparedWith !== null;
-		if ($hasCompared && $dispatch->comparedWith !== [] && $dispatch->comparedWith !== $this->currentDatabases()) {
-			$this->refuseEntitiesOfOtherDatabase($dispatch, $envelope);
+		[$entities, $comparedWith] = $dispatch->comparison() ?? [[], null];
+		$hasCompared = $comparedWith !== null;
+		if ($hasCompared && $comparedWith !== [] && $comparedWith !== $this->currentDatabases()) {
+			$this->refuseEntitiesOfOtherDatabase($entities, $work);
 			$hasCompared = false;
 		}
 		array_map($this->databases->primary(...), $this->databases->names);
-		if ($hasCompared || $envelope->last(SkipEntityReloadStamp::class) !== null) {
+		if ($hasCompared || $work->envelope?->last(SkipEntityReloadStamp::class) !== null) {
 			return false;
 		}
-		$this->reloader->reload($envelope->getMessage());
+		$this->reloader->reload($work->subject());
 		return true;
 	}
 
-	/** Entities that have outlived a switch of tenant were reloaded from the wrong database. */
-	private function refuseEntitiesOfOtherDatabase(Dispatch $dispatch, Envelope $envelope): void
+	/**
+	 * Entities that have outlived a switch of tenant were reloaded from the wrong database.
+	 *
+	 * @param array<int, array<class-string, array<string, object>>> $entities as in Databases::loadedEntities()
+	 */
+	private function refuseEntitiesOfOtherDatabase(array $entities, Work $work): void
 	{
 		foreach ($this->databases->managers as $manager) {
-			foreach (array_merge(...array_values($dispatch->compared[spl_object_id($manager)] ?? [])) as $entity) {
+			foreach (array_merge(...array_values($entities[spl_object_id($manager)] ?? [])) as $entity) {
 				$state = $manager->getUnitOfWork()->getEntityState($entity, UnitOfWork::STATE_DETACHED);
 				if ($state === UnitOfWork::STATE_MANAGED) {
 					throw new IgnoredLockException('A middleware has switched databases under the lock of '
-						. get_debug_type($envelope->getMessage()) . ', after the loaded entities were reloaded. List '
+						. $work->name() . ', after the loaded entities were reloaded. List '
 						. 'redislock.messenger_middleware after that middleware.');
 				}
 			}

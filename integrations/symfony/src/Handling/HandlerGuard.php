@@ -3,18 +3,15 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Handling;
 
+use Closure;
 use InvalidArgumentException;
 use RedisLock\Common\Retry\Cause;
 use RedisLock\Common\Support\Printable;
 use RedisLock\LostException;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Symfony\Support\Connections;
-use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
-use Symfony\Component\Messenger\Middleware\StackInterface;
-use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\HandledStamp;
-use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Throwable;
 
 /**
@@ -37,17 +34,23 @@ final class HandlerGuard
 		}
 	}
 
-	public function run(HeldLock $held, Envelope $envelope, StackInterface $stack): Envelope
+	/**
+	 * @template T
+	 * @param Closure(): T $step the rest of the bus, or the callback
+	 * @return T
+	 */
+	public function run(HeldLock $held, Work $work, Closure $step): mixed
 	{
-		$grace = $this->graceFor($envelope);
+		$grace = $work->isInWorker() && $this->retirement?->isPossible() ? $this->grace ?? INF : INF;
 		if ($grace < INF) {
 			$held->lock->expectInterruption();
 		}
 		$levels = $this->connections->transactionLevels();
 		$handled = null;
 		$problem = null;
-		$handler = static function () use ($stack, $envelope, &$handled): void {
-			$handled = $stack->next()->handle($envelope, $stack);
+		$handler = static function () use ($step, &$handled): void {
+			// In a list, because the result may be null.
+			$handled = [$step()];
 		};
 		try {
 			if (!$held->lock->mayGoOn()) {
@@ -76,14 +79,12 @@ final class HandlerGuard
 		if ($lost && $this->connections->rollBackTo($levels)) {
 			throw self::asLoss($held, $problem);
 		}
-		return self::outcome($held, $stopped, $handled, $problem);
-	}
-
-	/** @return float INF: never interrupt */
-	private function graceFor(Envelope $envelope): float
-	{
-		$canRetire = $envelope->last(ConsumedByWorkerStamp::class) !== null && $this->retirement?->isPossible();
-		return $canRetire ? $this->grace ?? INF : INF;
+		// A message that waits in a batch fails when its handler acknowledges it.
+		if ($stopped && !Work::waitsInBatch($handled[0] ?? null)) {
+			throw self::asLoss($held, $problem);
+		}
+		// A loss that shows only after the handler has finished must not make it run again.
+		return $handled !== null ? $handled[0] : throw $problem ?? self::asLoss($held, null);
 	}
 
 	/** An interruption can leave any state half changed. The worker still needs its connections to send the retry. */
@@ -91,16 +92,6 @@ final class HandlerGuard
 	{
 		$this->connections->reset();
 		$this->retirement?->retire($held->lock->name);
-	}
-
-	private static function outcome(HeldLock $held, bool $stopped, ?Envelope $handled, ?Throwable $problem): Envelope
-	{
-		// A message that waits in a batch fails when its handler acknowledges it.
-		if ($stopped && $handled?->last(NoAutoAckStamp::class) === null) {
-			throw self::asLoss($held, $problem);
-		}
-		// A loss that shows only after the handler has finished must not make it run again.
-		return $handled ?? throw $problem ?? self::asLoss($held, null);
 	}
 
 	/** If something swallowed the exception, the handler's outcome cannot be trusted and must not prevent a retry. */

@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Handling;
 
+use Closure;
 use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\GuardedMutex;
 use RedisLock\LockProvider;
@@ -10,7 +11,7 @@ use RedisLock\Symfony\Config\Timeouts;
 use RedisLock\Symfony\Messenger\MessageLock;
 
 /**
- * A lock while its message is handled.
+ * A lock while its work runs, and until that work is committed.
  *
  * @internal
  */
@@ -30,7 +31,7 @@ final class HeldLock
 
 	public bool $hasFailed = false;
 
-	/** Releaser has released it, or kept it for the retry. */
+	/** Locker has released it, or kept it for the retry. */
 	public bool $isEnded = false;
 
 	/** The first fencing token. A mutex that was acquired again after a loss has a later one. */
@@ -39,14 +40,15 @@ final class HeldLock
 	private readonly int $since;
 	private bool $finished = false;
 
-	/** @param LockProvider|null $client says how long to wait for a Redis that stalls */
+	/** @param Closure(self): void $onEnd */
 	public function __construct(
 		public readonly MessageLock $lock,
 		public readonly GuardedMutex $mutex,
 		public readonly float $ttl,
 		public readonly Reacquisition $reacquisition,
-		private readonly ?LockProvider $client = null,
-		private readonly float $minHoldAfterSuccess = 0.0,
+		public readonly LockProvider $client,
+		private readonly float $minHoldAfterSuccess,
+		private readonly Closure $onEnd,
 	) {
 		$this->fence = (int) $mutex->fence();
 		$this->since = hrtime(true);
@@ -63,6 +65,12 @@ final class HeldLock
 		return $this->finished = true;
 	}
 
+	/** Hands the lock back to Locker. Call it when the work is committed or rolled back. */
+	public function end(): void
+	{
+		($this->onEnd)($this);
+	}
+
 	/** @throws \RedisLock\FailureException if Redis keeps failing */
 	public function release(bool $confirm = true): bool
 	{
@@ -70,16 +78,13 @@ final class HeldLock
 			? $this->mutex->release(minHold: $this->reacquisition->minHold($this->minHold))
 			: $this->mutex->release($confirm);
 		$isHeld = $this->mutex->isHeld(...);
-		return $this->client === null
-			? $release()
-			: Timeouts::retryAfterWork($this->client)->release($release, $isHeld(), $isHeld);
+		return Timeouts::retryAfterWork($this->client)->release($release, $isHeld(), $isHeld);
 	}
 
 	/** @throws \RedisLock\FailureException if Redis keeps failing */
 	public function renew(float $ttl): bool
 	{
-		$renew = fn (): bool => $this->mutex->renew($ttl);
-		return $this->client === null ? $renew() : Timeouts::retry($this->client)->call($renew);
+		return Timeouts::retry($this->client)->call(fn (): bool => $this->mutex->renew($ttl));
 	}
 
 	/**

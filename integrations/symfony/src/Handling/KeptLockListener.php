@@ -40,10 +40,10 @@ final class KeptLockListener implements EventSubscriberInterface
 	public function beforeRetry(WorkerMessageFailedEvent $event): void
 	{
 		$envelope = $event->getEnvelope();
-		[$held, $name] = $this->keptLocks->of($envelope->getMessage()) ?? [null, ''];
+		$held = $this->keptLocks->of($envelope->getMessage());
 		$token = $held?->mutex->token();
 		if ($token !== null) {
-			$event->addStamps(new KeptLockStamp($name, $token, (int) $held->mutex->fence()));
+			$event->addStamps(new KeptLockStamp($held->lock->name, $token, (int) $held->mutex->fence()));
 		}
 	}
 
@@ -51,13 +51,13 @@ final class KeptLockListener implements EventSubscriberInterface
 	{
 		$envelope = $event->getEnvelope();
 		$message = $envelope->getMessage();
-		[$held, $name] = $this->keptLocks->of($message) ?? [null, ''];
+		$held = $this->keptLocks->of($message);
 		if ($held === null) {
 			return;
 		}
 		$this->keptLocks->forget($message);
 		$until = ($envelope->last(DelayStamp::class)?->getDelay() ?? 0) / 1000;
-		$context = ['class' => $message::class, 'lock' => Printable::text($name), 'delay_s' => $until];
+		$context = ['class' => $message::class, 'lock' => Printable::text($held->lock->name), 'delay_s' => $until];
 		try {
 			$kept = $held->renew(min(RedisLock::MAX_TTL, $until + max($held->ttl, self::LATE)));
 			// No longer this process's: its end must not give it back.
@@ -78,12 +78,12 @@ final class KeptLockListener implements EventSubscriberInterface
 	public function afterRetry(WorkerMessageFailedEvent $event): void
 	{
 		$message = $event->getEnvelope()->getMessage();
-		[$held, $name] = $this->keptLocks->of($message) ?? [null, ''];
+		$held = $this->keptLocks->of($message);
 		if ($held === null) {
 			return;
 		}
 		$this->keptLocks->forget($message);
-		$context = ['class' => $message::class, 'lock' => Printable::text($name)];
+		$context = ['class' => $message::class, 'lock' => Printable::text($held->lock->name)];
 		try {
 			$held->release();
 			$this->logger?->info(

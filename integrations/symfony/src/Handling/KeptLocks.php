@@ -12,7 +12,7 @@ use WeakMap;
  */
 final class KeptLocks
 {
-	/** @var WeakMap<object, array{HeldLock, string}> */
+	/** @var WeakMap<object, HeldLock> */
 	private WeakMap $locks;
 
 	public function __construct()
@@ -20,13 +20,12 @@ final class KeptLocks
 		$this->locks = new WeakMap();
 	}
 
-	public function keep(object $message, HeldLock $lock, string $name): void
+	public function keep(object $message, HeldLock $lock): void
 	{
-		$this->locks[$message] = [$lock, $name];
+		$this->locks[$message] = $lock;
 	}
 
-	/** @return array{HeldLock, string}|null */
-	public function of(object $message): ?array
+	public function of(object $message): ?HeldLock
 	{
 		return $this->locks[$message] ?? null;
 	}

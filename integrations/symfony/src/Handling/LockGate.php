@@ -17,7 +17,7 @@ use Symfony\Component\Messenger\Middleware\StackInterface;
 final class LockGate implements MiddlewareInterface
 {
 	/**
-	 * @param Closure(): Gatekeeper $locks lazy, because its logger may depend on a bus that is built by hand
+	 * @param Closure(): Gatekeeper $locks lazy, because the routing may depend on a bus that is built by hand
 	 * @param bool $standsAlone its bus has no LockMiddleware
 	 */
 	public function __construct(private readonly Closure $locks, private readonly bool $standsAlone = false)

@@ -7,238 +7,57 @@ namespace RedisLock\Symfony\Handling;
 use Closure;
 use LogicException;
 use Psr\Log\LoggerInterface;
+use RedisLock\Common\Retry\Cause;
 use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
-use RedisLock\Common\Support\Uninterrupted;
-use RedisLock\FailureException;
+use RedisLock\Common\Support\Report;
 use RedisLock\LockProvider;
 use RedisLock\Mutex;
+use RedisLock\Pdo\Table\Claim;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
-use RedisLock\Symfony\Config\FailureTransports;
-use RedisLock\Symfony\Config\IgnoredLockException;
 use RedisLock\Symfony\Config\Timeouts;
 use RedisLock\Symfony\Locks\LockName;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
-use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\MessageLock;
-use RedisLock\Symfony\Requeueing\MessageLabel;
-use RedisLock\Symfony\Requeueing\ScheduledRun;
-use RedisLock\Symfony\Requeueing\UnsendableException;
+use RedisLock\Symfony\Requeueing\Waker;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Support\CheckpointRenewal;
-use RuntimeException;
-use Symfony\Component\Messenger\Envelope;
-use Symfony\Component\Messenger\Middleware\StackInterface;
-use Symfony\Component\Messenger\Stamp\AckStamp;
-use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
-use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
 use Throwable;
 
 /**
- * Acquires the lock of a message, and runs the rest of the bus under it. A message without a lock does not need this
- * class or its services, so LockMiddleware only creates it for the first message that names one.
+ * Acquires, fences and releases a lock, for messages and run() alike. The Dispatch keeps the lock, and says when it
+ * ends. Work without a lock does not need this class or its services, so it is only created for the first lock.
  *
  * @internal
  */
 final class Locker
 {
-	/** How long each attempt waits for the lock of a message that cannot be requeued, in seconds. */
-	private const WAIT_IN_PLACE = 5.0;
+	private const UNRELEASED_LIMIT = 100;
+
+	/** @var array<array-key, HeldLock> those whose release has failed, by name, oldest first */
+	private array $unreleased = [];
 
 	/** @param Closure(): LockProvider $client */
 	public function __construct(
 		private readonly Closure $client,
-		private readonly Releaser $releaser,
-		public readonly Admission $admission,
-		private readonly Dispatches $dispatches,
 		private readonly Checkpoints $checkpoints,
-		private readonly HandlerGuard $guard,
-		public readonly ?FencedWrites $writes,
-		private readonly ?Readiness $readiness,
-		private readonly ?FailureTransports $failureTransports,
+		private readonly KeptLocks $keptLocks,
+		private readonly bool $confirmRelease,
 		private readonly ?LoggerInterface $logger,
+		private readonly HandlerGuard $guard = new HandlerGuard(),
+		private readonly ?FencedWrites $writes = null,
+		private readonly ?Readiness $readiness = null,
+		private readonly ?Waker $waker = null,
 	) {
 	}
 
-	public function lockEarly(Dispatch $dispatch, Requirement $required, Envelope $envelope): void
-	{
-		$early = new EarlyLock($envelope->getMessage(), $required, $dispatch->hasFinished($required->name));
-		$dispatch->early = $early;
-		Uninterrupted::run(function () use ($dispatch, $early, $envelope): void {
-			try {
-				$this->acquire($dispatch, $early->required, $envelope, $early->required->wait);
-			} catch (Throwable $failure) {
-				$early->failure = $failure;
-			}
-		});
-		if ($dispatch->claim !== null && $early->failure === null) {
-			$this->writes?->readBeforeMiddleware($dispatch, $envelope);
-		}
-		$dispatch->isLockedFirst = $dispatch->held !== null && $early->failure === null;
-	}
-
-	public function run(Dispatch $dispatch, Requirement $required, Envelope $envelope, StackInterface $stack): Envelope
-	{
-		$scheduled = $this->admission->isScheduledRun($envelope) && !$required->dropIfHeld
-			? ScheduledRun::begin(($this->client)(), $required, $envelope)
-			: null;
-		try {
-			for ($isFirst = true;; $isFirst = false) {
-				try {
-					$wait = $isFirst ? $required->wait : max($required->wait, self::WAIT_IN_PLACE);
-					return $this->attempt($dispatch, $required, $envelope, $stack, $wait, $isFirst ? null : $scheduled);
-				} catch (UnsendableException $unsendable) {
-					$scheduled?->skipIfDone();
-					$this->prepareToWait($dispatch, $required, $envelope, $unsendable, $isFirst);
-				}
-			}
-		} finally {
-			if ($dispatch->mayHaveRun) {
-				$scheduled?->end();
-			}
-		}
-	}
-
-	private function attempt(
-		Dispatch $dispatch,
-		Requirement $required,
-		Envelope $envelope,
-		StackInterface $stack,
-		float $wait,
-		?ScheduledRun $waitingRun,
-	): Envelope {
-		try {
-			$left = $dispatch->held === null ? $this->admission->beforeWait($required, $envelope) : null;
-			if ($left !== null) {
-				return $left;
-			}
-			$held = $this->obtain($dispatch, $required, $envelope, $wait);
-			$waitingRun?->skipIfDone();
-		} catch (Throwable $failure) {
-			return $this->postpone($dispatch, $required, $envelope, $failure);
-		}
-		// Of no use any more: it would only grow with each retry.
-		$envelope = $envelope->withoutAll(KeptLockStamp::class);
-		if ($held === null) {
-			$this->admission->allowDuplicates($envelope);
-			return $this->admission->resolve($dispatch, $required, $envelope);
-		}
-		try {
-			return $this->handle($dispatch, $required, $held, $envelope, $stack);
-		} catch (Throwable $failure) {
-			if ($dispatch->mayHaveRun || $envelope->last(ConsumedByWorkerStamp::class) === null) {
-				throw $failure;
-			}
-			return $this->postpone($dispatch, $required, $envelope, $failure);
-		}
-	}
-
-	/** @return HeldLock|null null: somebody else holds the lock */
-	private function obtain(Dispatch $dispatch, Requirement $required, Envelope $envelope, float $wait): ?HeldLock
-	{
-		$early = $dispatch->early;
-		$dispatch->early = null;
-		if ($early?->failure !== null) {
-			throw $early->failure;
-		}
-		// It has the lock already if it was locked early, or if a middleware repeats the rest of the bus. After an
-		// early refusal, a second attempt would wait again, and come after the middleware's reads.
-		if ($dispatch->held !== null || $early !== null) {
-			return $dispatch->held;
-		}
-		// A middleware may try a fenced message again, because that gets current data as in its sender's transaction.
-		$isExpected = $dispatch->expectedLock === $required->name && $required->fenceWrites;
-		if ($dispatch->mayLockLate && !$dispatch->isLockedFirst && !$isExpected) {
-			$this->refuseLateLock($dispatch, $envelope);
-		}
-		return Uninterrupted::run(fn (): ?HeldLock => $this->acquire($dispatch, $required, $envelope, $wait));
-	}
-
-	/** It only warns a handler whose own message Messenger would delete after the exception. */
-	private function refuseLateLock(Dispatch $dispatch, Envelope $envelope): void
-	{
-		$problem = 'A middleware has chosen the lock or the transport of ' . get_debug_type($envelope->getMessage())
-			. ', so the database may have been read before the lock. List redislock.messenger_middleware after that '
-			. 'middleware.';
-		$queueOfSender = $dispatch->parent?->queue;
-		if ($queueOfSender === null || !$this->failureTransports?->isMissingFor($queueOfSender)) {
-			throw new IgnoredLockException($problem);
-		}
-		$this->logger?->warning($problem);
-	}
-
-	private function postpone(Dispatch $dispatch, Requirement $required, Envelope $envelope, Throwable $cause): Envelope
-	{
-		$this->dispatches->giveUpLock($dispatch);
-		$this->admission->allowDuplicates($envelope);
-		return $this->admission->postpone($envelope, $required->name, $cause);
-	}
-
-	/** The worker keeps a message that it cannot requeue, and tries again. Failing could lose the message. */
-	private function prepareToWait(
-		Dispatch $dispatch,
-		Requirement $required,
-		Envelope $envelope,
-		UnsendableException $unsendable,
-		bool $isFirst,
-	): void {
-		// This process cannot end the holder's work while it waits.
-		if ($dispatch->mayHaveRun || $this->dispatches->holds($required->name)) {
-			throw $unsendable->getPrevious() ?? $unsendable;
-		}
-		if (!$isFirst) {
-			// Pause, because an attempt that fails need not take any time.
-			sleep(1);
-			return;
-		}
-		$this->logger?->warning(
-			'Message {class} cannot be requeued, so the worker waits for lock "{lock}": {problem}',
-			Printable::context([
-				'class' => $envelope->getMessage()::class,
-				'lock' => $required->name,
-				'problem' => $unsendable->getMessage(),
-			]),
-		);
-	}
-
-	private function handle(
-		Dispatch $dispatch,
-		Requirement $required,
-		HeldLock $held,
-		Envelope $envelope,
-		StackInterface $stack,
-	): Envelope {
-		try {
-			$dispatch->running = $envelope->getMessage();
-			$dispatch->runningWith = $required;
-			$envelope = $this->withLock(MessageLabel::unmark($envelope), $held);
-			$handle = function (Envelope $envelope) use ($dispatch, $held, $stack): Envelope {
-				$dispatch->mayHaveRun = true;
-				return $this->guard->run($held, $envelope, $stack);
-			};
-			$handled = $this->writes?->run($dispatch, $envelope, $dispatch->claim, $handle) ?? $handle($envelope);
-			if ($dispatch->isBorrowed) {
-				$held->minHoldOfBorrowers = max($held->minHoldOfBorrowers, $required->minHold);
-			}
-			$this->checkpoints->afterHandler($held->lock);
-			return $handled;
-		} catch (LockHeldElsewhereException | FailureException $problem) {
-			$message = $envelope->getMessage();
-			if (!$message instanceof Callback || !$dispatch->claim?->hasWritten) {
-				throw $problem;
-			}
-			// Replace the inner lock's exception, because it tells the caller of run() that nothing has run.
-			throw new RuntimeException(Printable::text("The callback at $message->label had already written under the "
-				. "lock \"$required->name\" when an inner lock failed, so a retry can repeat what it has committed. "
-				. 'Acquire all locks before you write. If the inner work is optional, you can instead catch its '
-				. "exception inside the callback. The inner lock said: {$problem->getMessage()}"), 0, $problem);
-		} finally {
-			$dispatch->running = null;
-		}
-	}
-
-	private function acquire(Dispatch $dispatch, Requirement $required, Envelope $envelope, float $wait): ?HeldLock
+	/**
+	 * Gives the dispatch its lock and its claim. The caller must keep this step from being interrupted.
+	 *
+	 * @return HeldLock|null null: somebody else holds the lock
+	 */
+	public function acquire(Dispatch $dispatch, Requirement $required, Work $work, float $wait): ?HeldLock
 	{
 		if ($required->fenceWrites && $this->writes === null) {
 			throw new LogicException(
@@ -247,49 +66,80 @@ final class Locker
 			);
 		}
 		if ($required->fenceWrites) {
-			$this->readiness?->beforeLock($envelope);
+			$this->readiness?->beforeLock($work);
 		}
 		// A middleware may dispatch a further message with the lock of its own.
 		$lender = $dispatch->lenderOf($required->name);
-		$held = $lender->held ?? $this->take($dispatch, $required, $envelope, $wait);
+		$held = $lender?->held() ?? $this->take($dispatch, $required, $work, $wait);
 		if ($held === null) {
 			return null;
 		}
-		$dispatch->held = $held;
-		$dispatch->isBorrowed = $lender !== null;
-		$this->checkpoints->add($held->lock);
+		$dispatch->hold($held, isBorrowed: $lender !== null);
 		if ($required->fenceWrites) {
-			$dispatch->claim ??= $lender->claim
-				?? $this->writes->claim($required->name, $held->fence, ($this->client)());
+			$claim = $dispatch->claim() ?? $lender?->claim() ?? $this->writes->claim($held);
 			if ($lender === null) {
-				$held->reacquisition->relyOn($this->writes->successorCheck($dispatch->claim));
+				$held->reacquisition->relyOn($this->writes->successorCheck($claim));
 			}
-			$dispatch->scope = $dispatch->mayLockLate ? $this->writes->open($dispatch->claim) : null;
-			$this->writes->refuseOldSnapshot($dispatch->claim, $envelope);
+			$dispatch->fence($claim, $dispatch->mayLockLate ? $this->writes->open($claim) : null);
+			$this->writes->refuseOldSnapshot($claim, $work);
 		}
 		return $held;
 	}
 
-	private function take(Dispatch $dispatch, Requirement $required, Envelope $envelope, float $wait): ?HeldLock
+	/** Call it if the lock was not acquired. */
+	public function reportWaitForOwnLock(Dispatch $dispatch, Requirement $required, Work $work): void
+	{
+		if ($required->wait > 0.0 && $dispatch->isRunningUnder($required->name)) {
+			Report::ofOwnLock($work->name())->log(fn (string $line) => $this->logger?->warning($line));
+		}
+	}
+
+	/**
+	 * Runs the work under the lock that the dispatch holds, with its writes fenced and with current data.
+	 *
+	 * @template T
+	 * @param Closure(): T $handler
+	 * @param array<Claim> $batch this argument and the next come from FencedWrites::withBatch()
+	 * @param (Closure(T): bool)|null $settle
+	 * @return T
+	 */
+	public function run(
+		Dispatch $dispatch,
+		Requirement $required,
+		Work $work,
+		Closure $handler,
+		array $batch = [],
+		?Closure $settle = null,
+	): mixed {
+		$held = $dispatch->held();
+		assert($held !== null);
+		$held->lock->useOnce($this->writes?->once);
+		$guarded = function () use ($dispatch, $held, $work, $handler): mixed {
+			$dispatch->beginWork();
+			return $this->guard->run($held, $work, $handler);
+		};
+		$claims = array_filter([$dispatch->claim(), ...$batch]);
+		return $dispatch->runLocked($work->subject(), $required, fn (): mixed => $this->writes === null
+			? $guarded()
+			: $this->writes->run($dispatch, $work, $claims, $guarded, $settle));
+	}
+
+	private function take(Dispatch $dispatch, Requirement $required, Work $work, float $wait): ?HeldLock
 	{
 		$began = hrtime(true);
 		$previous = $dispatch->takeFinished($required->name);
-		$held = $this->takeMutex($required, $envelope, $previous, $wait);
+		$held = $this->takeMutex($required, $work, $previous, $wait);
 		if ($held === null) {
 			return null;
 		}
-		if ($required->keepForRetry && $envelope->last(ConsumedByWorkerStamp::class) !== null) {
-			$held->keepFor = $envelope->getMessage();
+		if ($required->keepForRetry && $work->isInWorker()) {
+			$held->keepFor = $work->subject();
 		}
-		$held->logContext = [
-			'class' => $envelope->getMessage()::class,
+		$held->logContext = $work->logContext() + [
 			'lock' => Printable::text($required->name),
 			'wait_ms' => round((hrtime(true) - $began) / 1e6, 1),
 			'fence' => $held->fence,
 		];
-		if ($envelope->getMessage() instanceof Callback) {
-			$held->logContext['callback'] = Printable::text($envelope->getMessage()->label);
-		}
 		$this->logger?->debug(
 			$held->reword('Message {class}: lock "{lock}" acquired, waited {wait_ms} ms, fence {fence}.'),
 			$held->logContext,
@@ -302,17 +152,17 @@ final class Locker
 	 *
 	 * @param HeldLock|null $previous the same lock, of a finished handler whose work is not committed yet
 	 */
-	private function takeMutex(Requirement $required, Envelope $envelope, ?HeldLock $previous, float $wait): ?HeldLock
+	private function takeMutex(Requirement $required, Work $work, ?HeldLock $previous, float $wait): ?HeldLock
 	{
 		$client = ($this->client)();
-		$this->releaser->retryFailedRelease($required->name);
+		// A lock whose release has failed must not keep out this process's next message.
+		($this->unreleased[$required->name] ?? null)?->release();
+		unset($this->unreleased[$required->name]);
 		$name = LockName::fit($required->name);
 		$renewFor = Capabilities::renews() ? $required->renewFor : 0.0;
-		$message = $envelope->getMessage();
-		$label = $message instanceof Callback ? $message->label : MessageLabel::of($envelope);
-		$mutex = $client->lock($name, $required->ttl, renewFor: $renewFor, label: $label);
+		$mutex = $client->lock($name, $required->ttl, renewFor: $renewFor, label: $work->label());
 		$previous?->reacquisition->end();
-		$token = $previous?->mutex->detach() ?? self::keptToken($client, $required, $envelope);
+		$token = $previous?->mutex->detach() ?? self::keptToken($client, $required, $work);
 		$fence = ($token === null ? null : self::takeOver($client, $mutex, $token))
 			?? Timeouts::retry($client)->acquire(static fn (float $rest) => $mutex->acquire($rest), $wait);
 		if ($fence === null) {
@@ -327,12 +177,13 @@ final class Locker
 		);
 		$reacquisition = new Reacquisition($mutex, $client, $name, max($required->renewFor, $required->ttl), $report);
 		$lock->useReacquisition($reacquisition);
-		return new HeldLock($lock, $mutex, $required->ttl, $reacquisition, $client, $required->minHold);
+		$release = $this->release(...);
+		return new HeldLock($lock, $mutex, $required->ttl, $reacquisition, $client, $required->minHold, $release);
 	}
 
-	private static function keptToken(LockProvider $client, Requirement $required, Envelope $envelope): ?string
+	private static function keptToken(LockProvider $client, Requirement $required, Work $work): ?string
 	{
-		$kept = $envelope->last(KeptLockStamp::class);
+		$kept = $work->envelope?->last(KeptLockStamp::class);
 		$inspect = static fn (): array => $client->inspect(LockName::fit($required->name));
 		return $kept?->isFor($required->name) && Timeouts::retry($client)->call($inspect)['fence'] === $kept->fence
 			? $kept->token
@@ -346,16 +197,46 @@ final class Locker
 		return $fence !== null && $retry->call(static fn (): bool => $mutex->renew()) ? $fence : null;
 	}
 
-	private function withLock(Envelope $envelope, HeldLock $held): Envelope
+	/** Releases the lock, or keeps it for the retry, and logs the outcome. Only the first call counts. */
+	private function release(HeldLock $held): void
 	{
-		$held->lock->useOnce($this->writes?->once);
-		$others = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
-		$acknowledge = $envelope->last(AckStamp::class);
-		if ($acknowledge !== null) {
-			$acknowledge = $this->dispatches->finishOnAck($held, $acknowledge);
-			$envelope = $envelope->withoutAll(AckStamp::class)->with($acknowledge);
+		if ($held->isEnded) {
+			return;
 		}
-		$arguments = new HandlerArgumentsStamp([$held->lock, ...$others]);
-		return $envelope->withoutAll(HandlerArgumentsStamp::class)->with($arguments);
+		$held->isEnded = true;
+		$held->reacquisition->end();
+		// Also for a lock that is kept, because it is released if no retry follows.
+		$this->waker?->noteRelease($held->lock->name, $held->minHold - $held->age() / 1e9);
+		$message = $held->keepFor;
+		// KeptLocks is a WeakMap, whose values must not refer to their keys.
+		$held->keepFor = null;
+		if ($held->hasFailed && $message !== null) {
+			$this->keptLocks->keep($message, $held);
+			return;
+		}
+		$context = $held->logContext + ['hold_ms' => round($held->age() / 1e6, 1)];
+		$reason = Cause::ofLoss($held->mutex);
+		$context += $reason === null ? [] : ['reason' => Printable::text($reason)];
+		try {
+			$released = $held->release($this->confirmRelease);
+		} catch (Throwable $failure) {
+			// The handler's fate is decided. The lease ends the lock, unless this process needs it before.
+			$this->unreleased[$held->lock->name] = $held;
+			$this->unreleased = array_slice($this->unreleased, -self::UNRELEASED_LIMIT, preserve_keys: true);
+			$this->logger?->warning(
+				$held->reword('Message {class}: lock "{lock}" could not be released: {problem}'),
+				$context + ['problem' => Printable::text($failure->getMessage()), 'exception' => $failure],
+			);
+			return;
+		}
+		if ($released) {
+			$this->logger?->info(
+				$held->reword('Message {class}: lock "{lock}" waited {wait_ms} ms, held {hold_ms} ms, fence {fence}.'),
+				$context,
+			);
+		} else {
+			$text = 'Message {class}: lock "{lock}" was lost before the handler was done, after {hold_ms} ms.';
+			$this->logger?->warning($held->reword($text) . ($reason === null ? '' : ' {reason}'), $context);
+		}
 	}
 }

@@ -11,9 +11,7 @@ use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Symfony\Config\FailureTransports;
 use RedisLock\Symfony\Writes\Databases;
 use RedisLock\Symfony\Writes\DbalFence;
-use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerStartedEvent;
-use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use ValueError;
 
@@ -46,10 +44,10 @@ final class Readiness
 	}
 
 	/** Also covers synchronous messages, a tenant's database, and the locks that the container cannot know. */
-	public function beforeLock(Envelope $envelope): void
+	public function beforeLock(Work $work): void
 	{
-		$received = $envelope->last(ConsumedByWorkerStamp::class) === null ? [] : $envelope->all(ReceivedStamp::class);
-		$this->check($received === [] ? [] : [$received[0]->getTransportName()]);
+		$received = $work->isInWorker() ? $work->envelope?->all(ReceivedStamp::class)[0] ?? null : null;
+		$this->check($received === null ? [] : [$received->getTransportName()]);
 	}
 
 	/** @param array<string> $transports */

@@ -26,7 +26,7 @@ final class Redelivery
 	/** @param ContainerInterface $senders the transports, by name */
 	public function __construct(
 		private readonly ContainerInterface $senders,
-		private readonly ?SendersLocatorInterface $routing,
+		private readonly ?SendersLocatorInterface $routing = null,
 	) {
 	}
 

@@ -94,7 +94,7 @@ final class Requirements
 		}
 	}
 
-	private function requirement(string $name, Locked|LockStamp|null $options): Requirement
+	public function requirement(string $name, Locked|LockStamp|null $options): Requirement
 	{
 		// PHP would take true for a second.
 		$wait = $options->wait ?? $this->wait;

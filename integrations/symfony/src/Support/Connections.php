@@ -50,6 +50,11 @@ final class Connections
 		return $levels;
 	}
 
+	public function isInTransaction(): bool
+	{
+		return array_sum($this->transactionLevels()) > 0;
+	}
+
 	/**
 	 * Ends the transactions that a handler left open, which would swallow the writes of later messages.
 	 *

@@ -53,9 +53,11 @@ final class SafePoint
 	/**
 	 * Runs the middleware of one message. Its frame tells isHere() where that message's dispatch has begun.
 	 *
-	 * @param Closure(): Envelope $middleware
+	 * @template T
+	 * @param Closure(): T $middleware
+	 * @return T
 	 */
-	public static function throughDispatch(Closure $middleware): Envelope
+	public static function throughDispatch(Closure $middleware): mixed
 	{
 		return $middleware();
 	}

@@ -7,6 +7,7 @@ namespace RedisLock\Symfony\Tests\Fence;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
+use RedisLock\Symfony\Handling\Delivery;
 use RedisLock\Symfony\Handling\FencedWrites;
 use RedisLock\Symfony\Handling\HandlerGuard;
 use RedisLock\Symfony\Handling\Locker;
@@ -32,15 +33,14 @@ final class LazyServicesTest extends FenceTestCase
 		$created = static function () use ($shop): array {
 			$container = $shop->service('kernel')->getContainer();
 			$services = (fn (): array => [...$this->services, ...$this->privates])->call($container);
-			$services[] = (fn (): ?Locker => $this->locker)->call($shop->service('redislock.messenger_middleware'));
-			$lazy = [Locker::class, HandlerGuard::class, FencedWrites::class, LockStore::class];
+			$lazy = [Delivery::class, Locker::class, HandlerGuard::class, FencedWrites::class, LockStore::class];
 			return array_values(array_intersect($lazy, array_map(get_debug_type(...), $services)));
 		};
 		$shop->queue(new Work());
 		$shop->dispatch(new Work(fn () => $shop->dispatch(new Work(), new TransportNamesStamp('sync'))));
 		$this->assertSame([], $created());
 		$shop->handle(fn () => null);
-		$this->assertSame([Locker::class, HandlerGuard::class, FencedWrites::class], $created());
+		$this->assertSame([Delivery::class, Locker::class, HandlerGuard::class, FencedWrites::class], $created());
 	}
 
 	#[TestWith(['pgsql'])]

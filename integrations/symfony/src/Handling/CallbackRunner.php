@@ -1,0 +1,101 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use Closure;
+use Psr\Log\LoggerInterface;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Common\Support\Uninterrupted;
+use RedisLock\FailureException;
+use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
+use RedisLock\Symfony\Messenger\LockStamp;
+use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\Requirements\Requirement;
+use RedisLock\Symfony\Requirements\Requirements;
+use RuntimeException;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
+use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Middleware\StackMiddleware;
+use Throwable;
+
+/**
+ * Has Locker run a callback of Fenced::run(). A callback has no queue, so it fails if it does not get its lock.
+ *
+ * @internal
+ */
+final class CallbackRunner implements MiddlewareInterface
+{
+	/** @param Closure(): Locker $locker lazy, because a controller may inject Fenced and not call it */
+	public function __construct(
+		private readonly Closure $locker,
+		private readonly Requirements $requirements,
+		private readonly Checkpoints $checkpoints,
+		private readonly Dispatches $dispatches,
+		private readonly ?MiddlewareInterface $afterCurrentBus,
+		private readonly ?LoggerInterface $logger,
+	) {
+	}
+
+	/** @param Closure(MessageLock): mixed $callback */
+	public function run(LockStamp $options, Closure $callback, string $label): mixed
+	{
+		$result = null;
+		// The result bypasses Locker, which would take a returned envelope for that of its message.
+		$handler = static function (MessageLock $lock) use ($callback, &$result): void {
+			$result = $callback($lock);
+		};
+		$run = function () use ($options, $callback, $label, $handler): void {
+			// For the handler or the callback that calls run(), if there is one.
+			$this->checkpoints->beforeDispatch();
+			$required = $this->requirements->requirement($options->name, $options);
+			$work = Work::ofCallback($callback, $label);
+			$this->dispatches->run(null, false, fn (Dispatch $in) => $this->lock($in, $required, $work, $handler));
+		};
+		// Deferred messages must wait for the release, and dispatch_after_current_bus only wraps a middleware.
+		($this->afterCurrentBus ?? $this)->handle(new Envelope($run), new StackMiddleware($this));
+		return $result;
+	}
+
+	public function handle(Envelope $envelope, StackInterface $stack): Envelope
+	{
+		$run = $envelope->getMessage();
+		assert($run instanceof Closure);
+		$run();
+		return $envelope;
+	}
+
+	/** @param Closure(MessageLock): void $handler */
+	private function lock(Dispatch $dispatch, Requirement $required, Work $work, Closure $handler): void
+	{
+		$locker = ($this->locker)();
+		try {
+			$held = Uninterrupted::run(static fn () => $locker->acquire($dispatch, $required, $work, $required->wait));
+		} catch (Throwable $failure) {
+			$dispatch->giveUpLock();
+			throw $failure;
+		}
+		if ($held === null) {
+			$locker->reportWaitForOwnLock($dispatch, $required, $work);
+			$owner = $dispatch->isRunningUnder($required->name) ? 'the code that called run()' : 'another owner';
+			$context = Printable::context(['callback' => $work->label(), 'lock' => $required->name]);
+			$this->logger?->info('Callback {callback}: lock "{lock}" is already held.', $context);
+			throw new LockHeldElsewhereException($required->name, 'the callback has not run', $owner);
+		}
+		try {
+			$locker->run($dispatch, $required, $work, static fn () => $handler($held->lock));
+		} catch (LockHeldElsewhereException | FailureException $problem) {
+			if (!$dispatch->claim()?->hasWritten) {
+				throw $problem;
+			}
+			// Replace the inner lock's exception, because it tells the caller of run() that nothing has run.
+			throw new RuntimeException(Printable::text("The callback at {$work->label()} had already written under the "
+				. "lock \"$required->name\" when an inner lock failed, so a retry can repeat what it has committed. "
+				. 'Acquire all locks before you write. If the inner work is optional, you can instead catch its '
+				. "exception inside the callback. The inner lock said: {$problem->getMessage()}"), 0, $problem);
+		}
+	}
+}

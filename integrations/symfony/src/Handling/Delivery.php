@@ -1,0 +1,222 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use Closure;
+use Psr\Log\LoggerInterface;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Common\Support\Uninterrupted;
+use RedisLock\Symfony\Config\IgnoredLockException;
+use RedisLock\Symfony\Messenger\KeptLockStamp;
+use RedisLock\Symfony\Requeueing\MessageLabel;
+use RedisLock\Symfony\Requeueing\ScheduledRun;
+use RedisLock\Symfony\Requeueing\UnsendableException;
+use RedisLock\Symfony\Requirements\Requirement;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
+use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
+use Throwable;
+
+/**
+ * Has Locker run the rest of the bus under the lock of a message, and has Admission decide about one without it.
+ *
+ * @internal
+ */
+final class Delivery
+{
+	/** How long each attempt waits for the lock of a message that cannot be requeued, in seconds. */
+	private const WAIT_IN_PLACE = 5.0;
+
+	public function __construct(
+		private readonly Locker $locker,
+		public readonly Admission $admission,
+		private readonly Dispatches $dispatches,
+		private readonly Routing $routing,
+		private readonly ?LoggerInterface $logger,
+		private readonly ?FencedWrites $writes = null,
+	) {
+	}
+
+	public function lockEarly(Dispatch $dispatch, Requirement $required, Envelope $envelope): void
+	{
+		$work = Work::ofMessage($envelope);
+		$dispatch->lockEarly(
+			$envelope->getMessage(),
+			$required,
+			fn (): ?HeldLock => $this->locker->acquire($dispatch, $required, $work, $required->wait),
+			fn (): ?array => $this->writes?->readBeforeMiddleware($dispatch, $work),
+		);
+	}
+
+	/** @param bool $isBehindMiddleware middleware of the application has begun, and so ends after a requeue */
+	public function run(
+		Dispatch $dispatch,
+		Requirement $required,
+		Envelope $envelope,
+		StackInterface $stack,
+		bool $isBehindMiddleware,
+	): Envelope {
+		$scheduled = $this->admission->beginScheduledRun($required, $envelope);
+		try {
+			for ($isFirst = true;; $isFirst = false) {
+				try {
+					$wait = $isFirst ? $required->wait : max($required->wait, self::WAIT_IN_PLACE);
+					$run = $isFirst ? null : $scheduled;
+					return $this->attempt($dispatch, $required, $envelope, $stack, $isBehindMiddleware, $wait, $run);
+				} catch (UnsendableException $unsendable) {
+					$scheduled?->skipIfDone();
+					$this->prepareToWait($dispatch, $required, $envelope, $unsendable, $isFirst);
+				}
+			}
+		} finally {
+			if ($dispatch->mayHaveRun()) {
+				$scheduled?->end();
+			}
+		}
+	}
+
+	/** A flush, or a message without a lock, can set off a batch of fenced messages. */
+	public function passOn(Dispatch $dispatch, Envelope $envelope, StackInterface $stack): Envelope
+	{
+		$writes = $this->writes;
+		if (!$writes?->hasBatches()) {
+			return $stack->next()->handle($envelope, $stack);
+		}
+		$run = static fn (Envelope $envelope, array $batch = [], ?Closure $settle = null): Envelope =>
+			$writes->run($dispatch, Work::ofMessage($envelope), $batch, self::restOfBus($envelope, $stack), $settle);
+		return $writes->withBatch($envelope, null, $run);
+	}
+
+	private function attempt(
+		Dispatch $dispatch,
+		Requirement $required,
+		Envelope $envelope,
+		StackInterface $stack,
+		bool $isBehindMiddleware,
+		float $wait,
+		?ScheduledRun $waitingRun,
+	): Envelope {
+		try {
+			$left = $dispatch->held() === null ? $this->admission->beforeWait($required, $envelope) : null;
+			if ($left !== null) {
+				return $left;
+			}
+			$held = $this->obtain($dispatch, $required, $envelope, $wait);
+			$waitingRun?->skipIfDone();
+		} catch (Throwable $failure) {
+			return $this->postpone($dispatch, $required, $envelope, $failure);
+		}
+		// Of no use any more: it would only grow with each retry.
+		$envelope = $envelope->withoutAll(KeptLockStamp::class);
+		if ($held === null) {
+			$this->admission->allowDuplicates($envelope);
+			$this->locker->reportWaitForOwnLock($dispatch, $required, Work::ofMessage($envelope));
+			return $this->admission->resolve($dispatch, $required, $envelope, $isBehindMiddleware);
+		}
+		try {
+			return $this->handle($dispatch, $required, $held, $envelope, $stack);
+		} catch (Throwable $failure) {
+			if ($dispatch->mayHaveRun() || $envelope->last(ConsumedByWorkerStamp::class) === null) {
+				throw $failure;
+			}
+			return $this->postpone($dispatch, $required, $envelope, $failure);
+		}
+	}
+
+	/** @return HeldLock|null null: somebody else holds the lock */
+	private function obtain(Dispatch $dispatch, Requirement $required, Envelope $envelope, float $wait): ?HeldLock
+	{
+		// It has the lock already if it was locked early, or if a middleware repeats the rest of the bus. After an
+		// early refusal, a second attempt would wait again, and come after the middleware's reads.
+		if ($dispatch->confirmEarlyLock() || $dispatch->held() !== null) {
+			return $dispatch->held();
+		}
+		if ($dispatch->isTooLateFor($required)) {
+			$this->refuseLateLock($dispatch, $envelope);
+		}
+		$work = Work::ofMessage($envelope);
+		return Uninterrupted::run(fn (): ?HeldLock => $this->locker->acquire($dispatch, $required, $work, $wait));
+	}
+
+	/** It only warns a handler whose own message Messenger would delete after the exception. */
+	private function refuseLateLock(Dispatch $dispatch, Envelope $envelope): void
+	{
+		$problem = 'A middleware has chosen the lock or the transport of ' . get_debug_type($envelope->getMessage())
+			. ', so the database may have been read before the lock. List redislock.messenger_middleware after that '
+			. 'middleware.';
+		if (!$this->routing->deletesFailedMessages($dispatch->parent?->queue)) {
+			throw new IgnoredLockException($problem);
+		}
+		$this->logger?->warning($problem);
+	}
+
+	private function postpone(Dispatch $dispatch, Requirement $required, Envelope $envelope, Throwable $cause): Envelope
+	{
+		$dispatch->giveUpLock();
+		$this->admission->allowDuplicates($envelope);
+		return $this->admission->postpone($envelope, $required->name, $cause);
+	}
+
+	/** The worker keeps a message that it cannot requeue, and tries again. Failing could lose the message. */
+	private function prepareToWait(
+		Dispatch $dispatch,
+		Requirement $required,
+		Envelope $envelope,
+		UnsendableException $unsendable,
+		bool $isFirst,
+	): void {
+		// This process cannot end the holder's work while it waits.
+		if ($dispatch->mayHaveRun() || $this->dispatches->holds($required->name)) {
+			throw $unsendable->getPrevious() ?? $unsendable;
+		}
+		if (!$isFirst) {
+			// Pause, because an attempt that fails need not take any time.
+			sleep(1);
+			return;
+		}
+		$this->logger?->warning(
+			'Message {class} cannot be requeued, so the worker waits for lock "{lock}": {problem}',
+			Printable::context([
+				'class' => $envelope->getMessage()::class,
+				'lock' => $required->name,
+				'problem' => $unsendable->getMessage(),
+			]),
+		);
+	}
+
+	private function handle(
+		Dispatch $dispatch,
+		Requirement $required,
+		HeldLock $held,
+		Envelope $envelope,
+		StackInterface $stack,
+	): Envelope {
+		$envelope = $this->withLock(MessageLabel::unmark($envelope), $held);
+		$work = Work::ofMessage($envelope);
+		$run = fn (Envelope $envelope, array $batch = [], ?Closure $settle = null): Envelope =>
+			$this->locker->run($dispatch, $required, $work, self::restOfBus($envelope, $stack), $batch, $settle);
+		return $this->writes?->withBatch($envelope, $dispatch->claim(), $run) ?? $run($envelope);
+	}
+
+	private function withLock(Envelope $envelope, HeldLock $held): Envelope
+	{
+		$others = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
+		$acknowledge = $envelope->last(AckStamp::class);
+		if ($acknowledge !== null) {
+			$acknowledge = $this->dispatches->finishOnAck($held, $acknowledge);
+			$envelope = $envelope->withoutAll(AckStamp::class)->with($acknowledge);
+		}
+		$arguments = new HandlerArgumentsStamp([$held->lock, ...$others]);
+		return $envelope->withoutAll(HandlerArgumentsStamp::class)->with($arguments);
+	}
+
+	/** @return Closure(): Envelope */
+	private static function restOfBus(Envelope $envelope, StackInterface $stack): Closure
+	{
+		return static fn (): Envelope => $stack->next()->handle($envelope, $stack);
+	}
+}

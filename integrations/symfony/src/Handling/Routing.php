@@ -1,0 +1,79 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use Closure;
+use RedisLock\Symfony\Config\FailureTransports;
+use RedisLock\Symfony\Config\Settings;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
+use Symfony\Component\Messenger\Transport\Sync\SyncTransport;
+use Throwable;
+
+/**
+ * Foresees what Messenger will do with a message: handle it here, send it to a queue, or delete it after a failure.
+ *
+ * @internal
+ */
+final class Routing
+{
+	/** Since Messenger 8.2, send_message forwards a message that the scheduler or an outbox delivers with these. */
+	private const FORWARDING_STAMPS = [
+		'Symfony\Component\Messenger\Stamp\RedispatchStamp',
+		'Symfony\Component\Messenger\Stamp\OutboxStamp',
+	];
+
+	/**
+	 * @param SendersLocatorInterface|null $sendersOfMessage only for a bus that is built by hand
+	 * @param SendersLocatorInterface|null $routing for a bus with a LockGate: says whether a message has a transport
+	 * @param (Closure(): Settings)|null $transports their DSNs by name, which reveal a decorated sync:// transport
+	 * @param (Closure(): FailureTransports)|null $failureTransports
+	 */
+	public function __construct(
+		public readonly ?SendersLocatorInterface $sendersOfMessage,
+		private readonly ?SendersLocatorInterface $routing = null,
+		private readonly ?Closure $transports = null,
+		private readonly ?Closure $failureTransports = null,
+	) {
+	}
+
+	public function deletesFailedMessages(?string $queue): bool
+	{
+		return $queue !== null && $this->failureTransports?->__invoke()->isMissingFor($queue);
+	}
+
+	public function isHandlingCertain(Envelope $envelope): bool
+	{
+		// Only on a bus with a LockGate, which locks such a message if it is handled after all.
+		if ($this->routing !== null && array_intersect(array_keys($envelope->all()), self::FORWARDING_STAMPS) !== []) {
+			return false;
+		}
+		return $envelope->last(ReceivedStamp::class) !== null
+			|| ($this->sendersOfMessage !== null && [...$this->sendersOfMessage->getSenders($envelope)] === []);
+	}
+
+	public function isSynchronous(Envelope $envelope): bool
+	{
+		try {
+			return $this->routing !== null && $this->areSynchronous([...$this->routing->getSenders($envelope)]);
+		} catch (Throwable) {
+			// send_message reports it, unless a middleware corrects the route.
+			return false;
+		}
+	}
+
+	/** @param array<object> $senders by the name of their transport */
+	public function areSynchronous(array $senders): bool
+	{
+		foreach ($senders as $name => $sender) {
+			$dsn = $sender instanceof SyncTransport ? 'sync://' : $this->transports?->__invoke()->get($name);
+			if (is_string($dsn) && str_starts_with($dsn, 'sync://')) {
+				return true;
+			}
+		}
+		return $senders === [];
+	}
+}
