@@ -209,7 +209,11 @@ final class History
 		$last = $this->fences[$run->key] ?? '0';
 		// The script first writes the time, and then one more than the last if that was not smaller.
 		$this->fences[$run->key] = $fence;
-		if ($run->name !== 'acquire' && $run->name !== 'attach') {
+		if ($run->name === 'forceRelease') {
+			if ((int) $fence !== (int) $last + 1) {
+				$this->problem($run, "did not use up exactly one fence after $last");
+			}
+		} elseif ($run->name !== 'acquire' && $run->name !== 'attach') {
 			$this->problem($run, 'wrote a fence');
 		} elseif ((int) $fence <= (int) $last) {
 			$this->problem($run, "made the fence $fence after $last");
