@@ -27,6 +27,7 @@ use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
 use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Throwable;
+use WeakMap;
 
 /**
  * Withholds the MessageLock from a handler whose parameter has another type. It runs directly before handle_message,
@@ -39,11 +40,15 @@ use Throwable;
  */
 final class HandlerMiddleware implements MiddlewareInterface
 {
+	/** @var WeakMap<HandlerDescriptor, bool> the results of takesLock(), which needs reflection */
+	private WeakMap $takesLock;
+
 	public function __construct(
 		private readonly Dispatches $dispatches,
 		private readonly ?LoggerInterface $logger,
 		private readonly HandlersLocatorInterface $handlers,
 	) {
+		$this->takesLock = new WeakMap();
 	}
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
@@ -58,7 +63,7 @@ final class HandlerMiddleware implements MiddlewareInterface
 			}
 		}
 		$handlers = [...$this->handlers->getHandlers($envelope)];
-		$takers = array_filter($handlers, self::takesLock(...));
+		$takers = array_filter($handlers, fn ($one): bool => $this->takesLock[$one] ??= self::takesLock($one));
 		$withoutLock = new HandlerArgumentsStamp(array_slice($arguments, 1));
 		// If we found no handler at all, keep the lock, because handle_message may use another locator.
 		if ($takers === [] && $handlers !== []) {

@@ -111,10 +111,10 @@ final class Dispatch
 				$this->scope?->run(static fn () => throw $failure, static fn (): bool => false);
 				throw $failure;
 			}
-			$this->scope?->run(
-				static fn () => null,
-				fn (): bool => $this->acknowledgements !== [] || Work::waitsInBatch($result),
-			);
+			$refusal = $this->scope?->refusal();
+			if ($refusal !== null && $this->acknowledgements === [] && !Work::waitsInBatch($result)) {
+				throw $refusal;
+			}
 			return $handled = $result;
 		} catch (Throwable $problem) {
 			throw $problem;

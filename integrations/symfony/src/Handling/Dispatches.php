@@ -66,7 +66,11 @@ final class Dispatches
 			$this->innermost[$fiber] = $dispatch;
 			return $dispatch->run($steps);
 		} finally {
-			$this->innermost = array_filter([$fiber => $outer] + $this->innermost);
+			if ($outer === null) {
+				unset($this->innermost[$fiber]);
+			} else {
+				$this->innermost[$fiber] = $outer;
+			}
 		}
 	}
 

@@ -37,11 +37,9 @@ final class FencedHandling
 		$this->acknowledgements[] = [$stamp, $envelope, $problem, $isCommitted];
 	}
 
-	public function rollBackIfRefused(): void
+	public function rollBack(): void
 	{
-		if ($this->scope->refusal() !== null) {
-			$this->connections->rollBackTo($this->levels);
-		}
+		$this->connections->rollBackTo($this->levels);
 	}
 
 	/** @param Throwable|null $failure what the bus threw, which has rolled its transaction back */

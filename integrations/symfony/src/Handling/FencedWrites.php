@@ -203,8 +203,11 @@ final class FencedWrites
 			});
 		} finally {
 			$this->running = $outer;
-			$running->rollBackIfRefused();
-			if ($scope->refusal() !== null || $dispatch->held()?->lock->timesStopped() > 0) {
+			$isRefused = $scope->refusal() !== null;
+			if ($isRefused) {
+				$running->rollBack();
+			}
+			if ($isRefused || $dispatch->held()?->lock->timesStopped() > 0) {
 				$this->reloader->discardUnflushed();
 			}
 			if ($running->acknowledgements !== []) {

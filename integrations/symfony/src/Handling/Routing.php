@@ -22,8 +22,8 @@ final class Routing
 {
 	/** Since Messenger 8.2, send_message forwards a message that the scheduler or an outbox delivers with these. */
 	private const FORWARDING_STAMPS = [
-		'Symfony\Component\Messenger\Stamp\RedispatchStamp',
-		'Symfony\Component\Messenger\Stamp\OutboxStamp',
+		'Symfony\Component\Messenger\Stamp\RedispatchStamp' => true,
+		'Symfony\Component\Messenger\Stamp\OutboxStamp' => true,
 	];
 
 	/**
@@ -48,7 +48,7 @@ final class Routing
 	public function isHandlingCertain(Envelope $envelope): bool
 	{
 		// Only on a bus with a LockGate, which locks such a message if it is handled after all.
-		if ($this->routing !== null && array_intersect(array_keys($envelope->all()), self::FORWARDING_STAMPS) !== []) {
+		if ($this->routing !== null && array_intersect_key(self::FORWARDING_STAMPS, $envelope->all()) !== []) {
 			return false;
 		}
 		return $envelope->last(ReceivedStamp::class) !== null

@@ -33,6 +33,9 @@ final class Requirements
 	/** @var array<class-string, Locked|null> */
 	private array $attributes = [];
 
+	/** @var array{Locked|LockStamp|null, Requirement}|null the last result, which each gate asks for again */
+	private ?array $last = null;
+
 	/** @param LoggerInterface|(Closure(): LoggerInterface)|null $logger */
 	public function __construct(
 		private readonly float $ttl,
@@ -45,9 +48,12 @@ final class Requirements
 
 	public function ignoredOptions(): IgnoredOptions
 	{
-		$logger = $this->logger instanceof Closure ? ($this->logger)() : $this->logger;
-		return $this->ignoredOptions
-			??= new IgnoredOptions($this->ttl, $this->renewFor, $this->fenceWrites, $logger);
+		return $this->ignoredOptions ??= new IgnoredOptions(
+			$this->ttl,
+			$this->renewFor,
+			$this->fenceWrites,
+			$this->logger instanceof Closure ? ($this->logger)() : $this->logger,
+		);
 	}
 
 	/**
@@ -96,6 +102,9 @@ final class Requirements
 
 	public function requirement(string $name, Locked|LockStamp|null $options): Requirement
 	{
+		if ($this->last !== null && $this->last[0] === $options && $this->last[1]->name === $name) {
+			return $this->last[1];
+		}
 		// PHP would take true for a second.
 		$wait = $options->wait ?? $this->wait;
 		if (is_bool($wait)) {
@@ -106,7 +115,9 @@ final class Requirements
 		}
 		$ttl = $options->ttl ?? $this->ttl;
 		$renewFor = $options->renewFor ?? ($this->renewFor > 0.0 ? max($ttl, $this->renewFor) : 0.0);
-		return new Requirement($name, $ttl, $wait, $options->keepForRetry ?? false, $renewFor, $options->minHold ?? 0.0, $options->dropIfHeld ?? false, $options->fenceWrites ?? $this->fenceWrites);
+		$requirement = new Requirement($name, $ttl, $wait, $options->keepForRetry ?? false, $renewFor, $options->minHold ?? 0.0, $options->dropIfHeld ?? false, $options->fenceWrites ?? $this->fenceWrites);
+		$this->last = [$options, $requirement];
+		return $requirement;
 	}
 
 	/** @param class-string $class */
