@@ -45,7 +45,7 @@ final class Audit
 		private readonly Wiring $wiring,
 		private readonly Closure $client,
 		private readonly ?Closure $requirements,
-		private readonly ?LoggerInterface $logger,
+		private readonly LoggerInterface $logger,
 	) {
 		$this->config = new ConfigReports($settings, $wiring);
 	}
@@ -81,7 +81,7 @@ final class Audit
 		$isLocked = $event->getEnvelope()->last(LockStamp::class) !== null || $message instanceof LockedMessage
 			|| Attributes::of($message::class) !== [];
 		if ($isLocked && !$this->wiring->locksMessages) {
-			$this->log([MessageReports::unlocked($message::class)]);
+			$this->log([ConfigReports::unlocked($message::class)]);
 		}
 	}
 
@@ -124,9 +124,6 @@ final class Audit
 	/** @param array<Report> $reports */
 	private function log(array $reports): void
 	{
-		if ($this->logger === null) {
-			return;
-		}
 		foreach ($reports as $report) {
 			$report->log($this->logger->warning(...));
 		}
@@ -164,7 +161,7 @@ final class Audit
 		$resources = new Resources($this->settings);
 		$ofProduction = [
 			fn (): iterable => $resources->ofUnusedSettings($this->wiring),
-			(new MessageReports($this->settings, $this->wiring))->ofSettings(...),
+			$this->config->ofMessenger(...),
 			$this->config->ofSession(...),
 		];
 		return [
