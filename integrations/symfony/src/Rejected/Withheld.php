@@ -50,7 +50,7 @@ final class Withheld
 				$class->setFieldValue($entity, $field, $value);
 			} catch (LogicException) {
 				// It is part of an immutable embedded value.
-				(new EntityField($manager, $class, $entity, $field))->set($value);
+				EntityField::set($manager, $entity, $field, $value);
 			}
 		};
 		$current = $class->getFieldValue($entity, $field);
