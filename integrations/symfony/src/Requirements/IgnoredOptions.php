@@ -67,16 +67,12 @@ final class IgnoredOptions
 	public function check(string $class, array $stamps, bool $isQueued, bool $mayRefuse): void
 	{
 		$stamp = array_pop($stamps);
-		if ($stamp === null && isset($this->passed[$class][(int) $isQueued][(int) $mayRefuse])) {
-			return;
-		}
-		if ($stamp === null) {
+		if ($stamp !== null) {
+			$this->report($this->ofStamp($class, $stamps, $stamp), $mayRefuse && !$isQueued);
+		} elseif (!isset($this->passed[$class][(int) $isQueued][(int) $mayRefuse])) {
 			self::refuse(self::ofAttributes($class));
 			$this->report(self::ofVariables($class), $mayRefuse);
-		}
-		$reports = $stamp === null ? $this->ofClass($class) : $this->ofStamp($class, $stamps, $stamp);
-		$this->report($reports, $mayRefuse && !$isQueued);
-		if ($stamp === null) {
+			$this->report($this->ofClass($class), $mayRefuse && !$isQueued);
 			$this->passed[$class][(int) $isQueued][(int) $mayRefuse] = true;
 		}
 	}

@@ -33,37 +33,24 @@ final class Requirement
 			return;
 		}
 		if (!($ttl >= RedisLock::MIN_TTL && $ttl <= RedisLock::MAX_TTL)) {
-			throw new LogicException(sprintf(
-				'The TTL of the lock "%s" is %s, but it must be %s to %d seconds.',
-				Printable::text($name),
-				$ttl,
-				RedisLock::MIN_TTL,
-				RedisLock::MAX_TTL,
-			));
+			$this->refuse('TTL', $ttl, sprintf('%s to %d', RedisLock::MIN_TTL, RedisLock::MAX_TTL));
 		}
 		if (!($renewFor === 0.0 || $renewFor >= $ttl && $renewFor <= RedisLock::MAX_TTL)) {
-			throw new LogicException(sprintf(
-				'The renewFor option of the lock "%s" is %s, but it must be 0, or between the TTL and %d seconds.',
-				Printable::text($name),
-				$renewFor,
-				RedisLock::MAX_TTL,
-			));
+			$this->refuse('renewFor option', $renewFor, sprintf('0, or between the TTL and %d', RedisLock::MAX_TTL));
 		}
 		if (!($minHold >= 0.0 && $minHold <= RedisLock::MAX_TTL)) {
-			throw new LogicException(sprintf(
-				'The minHold option of the lock "%s" is %s, but it must be 0 to %d seconds.',
-				Printable::text($name),
-				var_export($minHold, true),
-				RedisLock::MAX_TTL,
-			));
+			$this->refuse('minHold option', var_export($minHold, true), sprintf('0 to %d', RedisLock::MAX_TTL));
 		}
 		if (!($wait >= 0.0 && $wait <= RedisLock::MAX_WAIT)) {
-			throw new LogicException(sprintf(
-				'The wait option of the lock "%s" is %s, but it must be 0 to %d seconds.',
-				Printable::text($name),
-				$wait,
-				RedisLock::MAX_WAIT,
-			));
+			$this->refuse('wait option', $wait, sprintf('0 to %d', RedisLock::MAX_WAIT));
 		}
+	}
+
+	private function refuse(string $what, float|string $value, string $range): never
+	{
+		$name = Printable::text($this->name);
+		throw new LogicException(
+			sprintf('The %s of the lock "%s" is %s, but it must be %s seconds.', $what, $name, $value, $range),
+		);
 	}
 }
