@@ -10,7 +10,6 @@ use RedisLock\Common\Support\Report;
 use RedisLock\Symfony\Config\ClientFactory;
 use RedisLock\Symfony\Config\Dsn;
 use RedisLock\Symfony\Config\Durations;
-use RedisLock\Symfony\Config\Settings;
 use RedisLock\Symfony\Doctor\Resources;
 use RedisLock\Symfony\LockFactory;
 use RedisLock\Symfony\LockStore;
@@ -34,11 +33,11 @@ final class StoreFactory
 	 */
 	public function __construct(
 		private readonly LockStore $default,
-		private readonly ?LoggerInterface $logger = null,
-		private readonly bool $confirmRelease = true,
-		#[\SensitiveParameter] private readonly object|string|null $migrateFrom = null,
-		private readonly ?float $timeout = null,
-		private readonly Resources $resources = new Resources(new Settings([])),
+		private readonly ?LoggerInterface $logger,
+		private readonly bool $confirmRelease,
+		#[\SensitiveParameter] private readonly object|string|null $migrateFrom,
+		private readonly ?float $timeout,
+		private readonly Resources $resources,
 	) {
 	}
 

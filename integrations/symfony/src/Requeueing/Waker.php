@@ -50,13 +50,13 @@ final class Waker
 	/**
 	 * @param Closure(): LockProvider $client
 	 * @param array<string, Closure(): ?DoctrineQueue> $queues by transport
-	 * @param LoggerInterface|(Closure(): LoggerInterface)|null $logger
+	 * @param Closure(): LoggerInterface $logger
 	 */
 	public function __construct(
 		private readonly Closure $client,
 		private readonly array $queues,
 		private readonly float $maxDelay,
-		private readonly LoggerInterface|Closure|null $logger,
+		private readonly Closure $logger,
 	) {
 	}
 
@@ -186,8 +186,7 @@ final class Waker
 			$step();
 			return true;
 		} catch (Throwable $failure) {
-			$logger = $this->logger instanceof Closure ? ($this->logger)() : $this->logger;
-			$logger?->warning(
+			($this->logger)()->warning(
 				'Lock "{lock}": could not make a requeued message available early, '
 					. 'so it may wait for its whole delay: {problem}',
 				Printable::context(['lock' => $lock, 'problem' => $failure->getMessage(), 'exception' => $failure]),
