@@ -195,7 +195,7 @@ final class Unflushed
 			&& !self::isConverted($class, $field, $loaded, $current);
 	}
 
-	private static function withoutEnums(mixed $value): mixed
+	public static function withoutEnums(mixed $value): mixed
 	{
 		if (is_array($value)) {
 			return array_map(self::withoutEnums(...), $value);
