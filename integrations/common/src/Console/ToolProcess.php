@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Common\Console;
 
+use Composer\InstalledVersions;
+use ReflectionClass;
 use RuntimeException;
 
 /**
@@ -20,6 +22,8 @@ final class ToolProcess
 	private const CONSOLE_OPTIONS = '/^(-[nqe]|-v{1,3}|--(no-interaction|(no-)?ansi|quiet|silent|no-debug|profile)'
 		. '|--(env|verbose)(=.*)?)$/';
 
+	private const SHELL_INPUT = 'Symfony\Component\Console\Input\ArgvInput';
+
 	/** @param list<string> $command */
 	private function __construct(private readonly array $command)
 	{
@@ -35,9 +39,14 @@ final class ToolProcess
 				self::BAD_CONFIGURATION,
 			);
 		}
-		$command = ToolFiles::command();
-		if ($command !== null) {
-			return new self($command);
+		// Without Composer's record, this is a clone of redislock, whose root holds the CLI.
+		$folder = InstalledVersions::isInstalled('redislock/cli')
+			? InstalledVersions::getInstallPath('redislock/cli')
+			: dirname(__DIR__, 4);
+		$program = "$folder/bin/redislock";
+		if (is_file($program)) {
+			// This keeps PHP's start-up warnings out of the output. The CLI reports later errors on stderr itself.
+			return new self([PHP_BINARY, '-d', 'display_errors=0', $program]);
 		}
 		throw new RuntimeException(
 			'The command-line tool "redislock" is missing. Run: composer require redislock/cli',
@@ -66,6 +75,29 @@ final class ToolProcess
 	}
 
 	/**
+	 * Once a deployment has deleted its release, the console cannot load the classes that it needs to shut down, and
+	 * would report a failure. Code that calls the command passes another kind of input, and must get control back.
+	 */
+	public static function exitIfReleaseIsGone(object $input, int $status): void
+	{
+		clearstatcache();
+		if ($input::class === self::SHELL_INPUT && !is_file((string) (new ReflectionClass($input))->getFileName())) {
+			exit($status);
+		}
+	}
+
+	/** Returns the help text of a command, or an empty string if the tool cannot give it. */
+	public static function help(string $name): string
+	{
+		try {
+			[$status, $text] = self::find()->capture(['help', $name]);
+		} catch (RuntimeException) {
+			return '';
+		}
+		return $status === 0 ? rtrim($text) : '';
+	}
+
+	/**
 	 * Runs a command with --json, and hides its notes and errors.
 	 *
 	 * @param list<string> $arguments
@@ -75,17 +107,27 @@ final class ToolProcess
 	public function records(array $arguments, #[\SensitiveParameter] array $environment): array
 	{
 		[$arguments] = self::withoutConsoleOptions($arguments);
-		$command = [...$this->command, ...array_slice($arguments, 0, 1), '--json', ...array_slice($arguments, 1)];
-		$variables = self::variables($environment);
-		// @phpstan-ignore argument.type (PHP also takes a list)
-		$process = proc_open($command, [1 => ['pipe', 'w'], 2 => ['null']], $pipes, null, $variables);
-		if ($process === false) {
-			return [];
-		}
-		$lines = explode("\n", (string) stream_get_contents($pipes[1]));
-		proc_close($process);
-		$records = array_map(static fn (string $line): mixed => json_decode($line, true), $lines);
+		array_splice($arguments, 1, 0, '--json');
+		[, $output] = $this->capture($arguments, self::variables($environment));
+		$records = array_map(static fn (string $line): mixed => json_decode($line, true), explode("\n", $output));
 		return array_values(array_filter($records, is_array(...)));
+	}
+
+	/**
+	 * @param list<string> $arguments
+	 * @param list<string>|null $variables null: those of this process
+	 * @return array{int, string} the exit status and the standard output
+	 */
+	private function capture(array $arguments, #[\SensitiveParameter] ?array $variables = null): array
+	{
+		$streams = [1 => ['pipe', 'w'], 2 => ['null']];
+		// @phpstan-ignore argument.type (PHP also takes a list)
+		$process = proc_open([...$this->command, ...$arguments], $streams, $pipes, null, $variables);
+		if ($process === false) {
+			return [self::INVALID, ''];
+		}
+		$output = (string) stream_get_contents($pipes[1]);
+		return [proc_close($process), $output];
 	}
 
 	/**

@@ -5,7 +5,6 @@ namespace RedisLock\Symfony\Console;
 
 use RedisLock\Common\Console\DoctorInput;
 use RedisLock\Common\Console\ParkedSummary;
-use RedisLock\Common\Console\ToolFiles;
 use RedisLock\Common\Console\ToolHelp;
 use RedisLock\Common\Console\ToolProcess;
 use RedisLock\Pdo\Console\Finding;
@@ -16,7 +15,6 @@ use RedisLock\Symfony\Doctor\Findings;
 use RuntimeException;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
-use Symfony\Component\Console\Input\ArgvInput;
 use Symfony\Component\Console\Input\InputArgument;
 use Symfony\Component\Console\Input\InputInterface;
 use Symfony\Component\Console\Output\OutputInterface;
@@ -89,11 +87,7 @@ final class ToolCommand extends Command
 		if ($status === self::SUCCESS && $parked !== null) {
 			$output->writeln($parked->summary()->lines($tool, $words, $environment), OutputInterface::OUTPUT_RAW);
 		}
-		// Once its release is deleted, the console cannot load the classes that it needs to shut down, and would report
-		// a failure. Code that calls this command passes another kind of input, and must get control back.
-		if ($input::class === ArgvInput::class && ToolFiles::wasSourceDeleted($input)) {
-			exit($status);
-		}
+		ToolProcess::exitIfReleaseIsGone($input, $status);
 		return $status;
 	}
 }
