@@ -7,7 +7,6 @@ namespace RedisLock\Pdo\Table;
 use PDO;
 use RedisLock\Pdo\Dialect\Dialect;
 use RedisLock\Pdo\Dialect\TenantTag;
-use RedisLock\Pdo\Sql\Sql;
 
 /**
  * A lock's row as one holder sees it. If the holder has a TenantTag, the tokens of other tenants are hidden from it.
@@ -43,22 +42,15 @@ final class LockRow
 			: $this->dialect->assertionTagged($claim->resource, $claim->fence, $claim->tag);
 	}
 
-	/** @return array{int, int} the columns fence and checks, whoever has written them. Both are 0 without a row */
-	public function read(PDO $pdo, bool $lock): array
-	{
-		$row = Sql::rows($pdo, $this->dialect->selectChecks($this->claim->resource, $lock))[0] ?? [0, 0];
-		return [(int) $row[0], (int) $row[1]];
-	}
-
 	/**
 	 * Returns the largest token that concerns the holder.
 	 *
-	 * @param array{int, int}|null $row a result of read() that is still valid
+	 * @param array{int, int}|null $row a result of Dialect::read() that is still valid
 	 */
 	public function largest(PDO $pdo, bool $lock, ?array $row = null): int
 	{
 		$claim = $this->claim;
-		[$fence, $checks] = $row ?? $this->read($pdo, $lock);
+		[$fence, $checks] = $row ?? $this->dialect->read($pdo, $claim->resource, $lock);
 		$isOfOtherTenant = $claim->tag !== TenantTag::NONE
 			&& !in_array(TenantTag::in($checks), [TenantTag::NONE, $claim->tag], true);
 		if ($fence <= $claim->fence || !$isOfOtherTenant) {

@@ -115,8 +115,9 @@ final class RowLocks
 	 */
 	public function missesCommits(Claim $claim): bool
 	{
-		$seen = $this->row($claim)->read($this->raw->pdo(), lock: false);
-		return $seen[0] !== $claim->fence && $seen !== $this->row($claim)->read($this->raw->pdo(), lock: true);
+		$pdo = $this->raw->pdo();
+		$seen = $this->dialect->read($pdo, $claim->resource, lock: false);
+		return $seen[0] !== $claim->fence && $seen !== $this->dialect->read($pdo, $claim->resource, lock: true);
 	}
 
 	private function raiseTagged(Claim $claim): Seen
@@ -149,7 +150,7 @@ final class RowLocks
 		try {
 			$checks = $claim->tag === TenantTag::NONE ? 1 : $claim->tag;
 			$rows = $this->raw->send([$this->dialect->lockOrInsert($claim->resource, $claim->fence, $checks)]);
-			$stored = $this->row($claim)->read($this->raw->pdo(), lock: true);
+			$stored = $this->dialect->readLocked($this->raw->pdo(), $claim->resource);
 			$largest = $this->row($claim)->largest($this->raw->pdo(), lock: true, row: $stored);
 		} catch (PDOException $problem) {
 			throw $this->raw->missingOr($problem);
