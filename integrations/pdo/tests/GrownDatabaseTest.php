@@ -122,7 +122,7 @@ final class GrownDatabaseTest extends TestCase
 
 	public function testAListStaysInANameAndInAScript(): void
 	{
-		$this->assertSame('a in (1)', Statement::watched('update "a in (1)" set b = 1', 'pgsql', false)->table());
+		$this->assertSame('a in (1)', Statement::watched('update "a in (1)" set b = 1', 'pgsql', false)->table);
 		$script = 'BEGIN; DELETE FROM a WHERE b in (1, 2); COMMIT';
 		$this->assertSame($script, Statement::watched($script, 'pgsql', false)->text->sql);
 	}

@@ -47,9 +47,9 @@ final class IdRowTest extends TestCase
 			$this->assertSame([true, false], [$first->insert($raw), $second->insert($raw)]);
 			$this->assertSame([true, false], [$first->exists($raw), $second->exists($raw)]);
 			$second->mark($raw, $cause);
-			$this->assertNull($second->readMark($raw));
+			$this->assertNull($second->read($raw)?->unfinished);
 			$first->mark($raw, $cause);
-			$this->assertSame([false, $cause], [$second->insert($raw), $second->readMark($raw)]);
+			$this->assertSame([false, $cause], [$second->insert($raw), $second->read($raw)?->unfinished]);
 			$once = fn () => (new FenceGuard($pdo))->once('a', 1, $cause->name, $this->fail(...));
 			$this->assertFails(UnfinishedException::class, $cause->cause(), $once);
 		}
@@ -69,7 +69,7 @@ final class IdRowTest extends TestCase
 		$row->insert(self::raw($writer));
 		$row->mark(self::raw($writer), Unfinished::Failed);
 		$this->assertFalse($row->insert(self::raw($reader)));
-		$this->assertSame(Unfinished::Failed, $row->readMark(self::raw($reader)));
+		$this->assertSame(Unfinished::Failed, $row->read(self::raw($reader))?->unfinished);
 		$reader->rollBack();
 	}
 

@@ -56,7 +56,7 @@ final class DefaultFence
 			return true;
 		}
 		$statement = Statement::of($sql, $this->session->raw->pdo());
-		if ($statement->changesSchema() && !$statement->isScript()) {
+		if ($statement->changesSchema() && !$statement->isScript) {
 			$this->hasSwitchedSchema = true;
 			$this->canClaim = null;
 			return true;

@@ -40,7 +40,7 @@ final class OtherStatement
 	{
 		return $statement->mayWrite()
 			&& !$db->pretending()
-			&& !ExemptTables::of($db)->contains((string) $statement->table())
+			&& !ExemptTables::of($db)->contains((string) $statement->table)
 			&& preg_grep(self::LOGGERS, array_column(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS), 'class')) === [];
 	}
 }

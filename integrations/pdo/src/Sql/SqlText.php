@@ -243,12 +243,6 @@ final class SqlText
 		return $this->find($pattern, 0) < strlen($this->sql);
 	}
 
-	/** Whether the pattern matches its first word. */
-	public function beginsWith(string $pattern): bool
-	{
-		return preg_match("~\\G(?:$pattern)~", $this->sql, offset: $this->find('\w', 0)) === 1;
-	}
-
 	/** Returns the offset of the next match that begins outside of comments and literals, or else the text's length. */
 	public function find(string $pattern, int $start): int
 	{

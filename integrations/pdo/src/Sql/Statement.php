@@ -56,15 +56,16 @@ final class Statement
 	/** Whether the server might split the text into statements differently than we do. */
 	public readonly bool $isAmbiguous;
 
+	public readonly bool $isScript;
+
+	/** The table if the statement clearly uses only one, and otherwise null. */
+	public readonly ?string $table;
+
 	/** @var array<string> its distinct statements, as SqlText::statements() returns them */
 	private readonly array $parts;
 
-	private readonly bool $isScript;
-
 	/** Whether it may change the schema, the role or another setting. Most statements need no closer look for that. */
 	private readonly bool $maySet;
-
-	private readonly ?string $table;
 
 	/** @var array<string, bool> by pattern */
 	private array $matches = [];
@@ -213,11 +214,6 @@ final class Statement
 		return $this->driver === 'pgsql' && $this->maySet && preg_match($pattern, implode(';', $this->parts)) === 1;
 	}
 
-	public function isScript(): bool
-	{
-		return $this->isScript;
-	}
-
 	/**
 	 * Whether a transaction of ours can contain it. PostgreSQL runs any script in one transaction, even with DDL,
 	 * unless the script begins or ends one. END may also close the body of a function.
@@ -229,12 +225,6 @@ final class Statement
 			&& !$this->matches('/^(begin|start|commit|rollback|abort|prepare\s+transaction)\b/')
 			&& (!$this->matches('/^end\b/') || $this->matches('/\bbegin\s+atomic\b/'))
 		);
-	}
-
-	/** Returns the table if the statement clearly uses only one, and otherwise null. */
-	public function table(): ?string
-	{
-		return $this->table;
 	}
 
 	public function mayWrite(): bool

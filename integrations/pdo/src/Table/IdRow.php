@@ -83,12 +83,6 @@ final class IdRow
 		);
 	}
 
-	/** Returns the flag of the existing row, after insert() has returned false. */
-	public function readMark(RawConnection $raw): ?Unfinished
-	{
-		return $this->read($raw)?->unfinished;
-	}
-
 	/** Returns the row, whoever has inserted it. */
 	public function read(RawConnection $raw): ?RecordedId
 	{

@@ -36,10 +36,4 @@ final class IdText
 		return preg_replace('/[\p{Cc}\x{2028}-\x{202e}\x{2066}-\x{2069}]/u', '?', $text)
 			?? (string) preg_replace('/[^ -~]/', '?', $text);
 	}
-
-	/** For a command that somebody may paste into a shell: a placeholder, unless the id needs no quotes. */
-	public static function asArgument(string $id): string
-	{
-		return preg_match('~^[a-z0-9][a-z0-9_:./@-]*$~iD', $id) === 1 ? $id : 'ID';
-	}
 }

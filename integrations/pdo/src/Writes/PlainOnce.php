@@ -22,7 +22,7 @@ final class PlainOnce
 			OnceCallback::refuseGenerator($callback());
 			return true;
 		}
-		$flag = $row->readMark($raw);
+		$flag = $row->read($raw)?->unfinished;
 		if ($flag !== null) {
 			throw UnfinishedException::of($row->id, $flag->cause());
 		}

@@ -77,7 +77,7 @@ final class StatementReader
 			return $statement;
 		}
 		$isOpen = $this->status->isOpen();
-		$mayAsk = $isOpen ? !$statement->precedesQuery() : $this->mayBeReadOnly && !$statement->isScript();
+		$mayAsk = $isOpen ? !$statement->precedesQuery() : $this->mayBeReadOnly && !$statement->isScript;
 		if ($mayAsk && $this->raw->cannotLock()) {
 			// A transaction that cannot write cannot lock the fence row either.
 			return $statement;
@@ -86,7 +86,7 @@ final class StatementReader
 			return $statement->calling($effect);
 		}
 		$isMySql = $this->raw->driver === 'mysql';
-		$leavesRows = $isMySql ? $statement->isScript() : $this->raw->mayStream && !$this->isBuffered($statement);
+		$leavesRows = $isMySql ? $statement->isScript : $this->raw->mayStream && !$this->isBuffered($statement);
 		if ($effect === CallEffect::HiddenView || ($hasResult && $leavesRows)) {
 			// Its rows have to stay on the connection, where they rule out our COMMIT. So it is checked beforehand.
 			return $statement->calling($effect, StatementKind::Other);
@@ -146,7 +146,7 @@ final class StatementReader
 		if ($statement->kind === StatementKind::Other || $statement->matches('/^set\b/')) {
 			$this->syntax = null;
 			$this->mayBeReadOnly = $this->mayBeReadOnly || $statement->matches('/^set\b.*read[\s_]+only\b/s');
-			if (!$hasFailed && !$statement->isScript() && $statement->matches(self::SETS_NEXT_TRANSACTION)) {
+			if (!$hasFailed && !$statement->isScript && $statement->matches(self::SETS_NEXT_TRANSACTION)) {
 				$this->setTransaction = $this->searchTakesSnapshot() ? $statement->text->sql : null;
 			}
 		}

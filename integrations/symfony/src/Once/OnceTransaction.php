@@ -123,7 +123,7 @@ final class OnceTransaction
 			}
 		};
 		$hasRun = $fence->session()->onceFor($row, $work, $db->getTransactionNestingLevel(...));
-		$mark = $hasRun ? null : $row->readMark($fence->session()->raw);
+		$mark = $hasRun ? null : $row->read($fence->session()->raw)?->unfinished;
 		$db->commit();
 		$this->unsaved?->watch($call->id, $this->databases->managersOf($db));
 		if ($call->hasWritten && $db->isTransactionActive()) {
