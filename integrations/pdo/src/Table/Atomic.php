@@ -30,6 +30,9 @@ final class Atomic
 	public const ENDED = 'The transaction of once() or run() has ended inside its callback. The callback must not '
 		. 'commit it, roll it back, or swallow database errors';
 
+	public const SURROUNDING_ENDED = 'The surrounding transaction ended while once() was running. '
+		. 'See the previous exception for the cause';
+
 	private const LEFT_OPEN = 'An earlier once() or run() could not end its transaction, because its callback had left '
 		. 'a result unread. That transaction has now been rolled back, with everything that this connection has '
 		. 'written since. Call closeCursor() in a finally block of the callback';

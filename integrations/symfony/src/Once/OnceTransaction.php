@@ -10,6 +10,7 @@ use PDOException;
 use Psr\Log\LoggerInterface;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\NotInTransactionException;
+use RedisLock\Pdo\Table\Atomic;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Table\OnceCallback;
@@ -91,12 +92,7 @@ final class OnceTransaction
 			$saysSo = $problem instanceof DbalException || $problem instanceof NotInTransactionException;
 			if (!$saysSo && $db->getTransactionNestingLevel() < $level) {
 				// A caller that catches its callback's exception would go on without its transaction.
-				throw new NotInTransactionException(
-					'The surrounding transaction ended while once() was running. '
-						. 'See the previous exception for the cause',
-					0,
-					$problem,
-				);
+				throw new NotInTransactionException(Atomic::SURROUNDING_ENDED, 0, $problem);
 			}
 			throw $problem;
 		} finally {
