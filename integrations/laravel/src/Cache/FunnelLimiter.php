@@ -95,7 +95,7 @@ final class FunnelLimiter extends ConcurrencyLimiter
 	private function leave(?Mutex $mutex): void
 	{
 		try {
-			$release = fn () => $mutex?->release(confirm: $this->locks->confirmsRelease());
+			$release = fn () => $mutex?->release(confirm: $this->locks->confirmRelease);
 			$this->locks->retry(afterWork: true)->call($release);
 		} catch (RedisLockException $problem) {
 			// The callback's result matters more, and the lease will expire.

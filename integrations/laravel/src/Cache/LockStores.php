@@ -11,18 +11,14 @@ use Illuminate\Cache\RedisStore;
 use Illuminate\Contracts\Cache\Factory;
 use Illuminate\Contracts\Cache\Store as CacheStore;
 use Illuminate\Contracts\Foundation\Application;
-use Illuminate\Contracts\Redis\Factory as RedisFactory;
-use InvalidArgumentException;
 use LogicException;
 use RedisLock\Common\Support\Printable;
 use RedisLock\GuardedMutex;
-use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Support\Environment;
-use RedisLock\Laravel\Unique\UniqueJobs;
 
 /**
- * Makes and finds the cache stores whose driver is "redislock".
+ * Finds the cache stores whose driver is "redislock".
  *
  * @internal
  */
@@ -30,30 +26,6 @@ final class LockStores
 {
 	public function __construct(private readonly Application $app)
 	{
-	}
-
-	/** @param array<string, mixed> $config one of cache.stores in config/cache.php */
-	public function make(array $config, ?RedisFactory $redis = null): Store
-	{
-		$settings = $this->app->make('config');
-		$connection = $config['connection'] ?? 'default';
-		$store = new Store(
-			$redis ?? $this->app->make('redis'),
-			$config['prefix'] ?? $settings->get('cache.prefix') ?? '',
-			$connection,
-			$settings->get('cache.serializable_classes'),
-		);
-		$store->setLockConnection($config['lock_connection'] ?? $connection);
-		$store->setLocks(
-			new LockConnection($this->app, Settings::name($config['lock_connection'] ?? $connection), ($config['servers'] ?? null) ?: null, $store->getRedis()),
-			$config['forever'] ?? null,
-			$this->app->make(UniqueJobs::class),
-			$this->app->make(LiveLocks::class),
-			self::confirmRelease($config['confirm_release'] ?? $settings->get('redislock.confirm_release') ?? true),
-			in_array('failover', array_column((array) $settings->get('cache.stores'), 'driver'), true),
-			TaskLease::isOn(),
-		);
-		return $store;
 	}
 
 	/**
@@ -66,31 +38,28 @@ final class LockStores
 		return $store instanceof Store ? $store : throw $this->wrongStore($name);
 	}
 
-	/** @param string|null $name a cache store, as in get() */
-	public function fenced(?string $name, string $lock, float $lease): GuardedMutex|LocalFence
-	{
-		return $this->lockAndStore($this->find($name), $name, $lock, $lease, 0.0, null, null)[0];
-	}
-
 	/**
-	 * @internal
 	 * @param CacheStore $store the result of find($name)
 	 * @param int|null $limit how many may hold it at the same time; null: a lock
-	 * @return array{GuardedMutex, Store}|array{LocalFence, null}
 	 */
-	public function lockAndStore(CacheStore $store, ?string $name, string $lock, float $lease, float $renewFor, ?int $limit, ?string $label): array
-	{
+	public function fenced(
+		CacheStore $store,
+		?string $name,
+		string $lock,
+		float $lease,
+		float $renewFor = 0.0,
+		?int $limit = null,
+		?string $label = null,
+	): GuardedMutex|LocalFence {
 		if ($store instanceof ArrayStore && Environment::isTest()) {
-			return [new LocalFence($store, $lock, max($lease, $renewFor), $limit), null];
+			return new LocalFence($store, $lock, max($lease, $renewFor), $limit);
 		}
 		if (!$store instanceof Store) {
 			throw $this->wrongStore($name);
 		}
-		$client = $store->client();
-		$mutex = $limit === null
-			? $client->lock($lock, $lease, renewFor: $renewFor, label: $label)
+		return $limit === null
+			? $store->client()->lock($lock, $lease, renewFor: $renewFor, label: $label)
 			: $store->semaphore($lock, $limit, $lease, $renewFor, $label);
-		return [$mutex, $store];
 	}
 
 	/** @internal The store of Laravel's that Fenced uses in the environment "local", if it is one that needs no server. */
@@ -121,7 +90,7 @@ final class LockStores
 			return $store;
 		}
 		$this->app->singletonIf(StockStores::class);
-		return $this->app->make(StockStores::class)->beside($store, $this->make(...));
+		return $this->app->make(StockStores::class)->beside($store, $this->app);
 	}
 
 	private function wrongStore(?string $name): LogicException
@@ -145,12 +114,5 @@ final class LockStores
 				. 'current cache store. In a running application, follow docs/laravel-reference.md#moving-the-locks '
 				. 'to change CACHE_STORE.',
 		});
-	}
-
-	private static function confirmRelease(mixed $value): bool
-	{
-		return ($value === '' ? null : filter_var($value, FILTER_VALIDATE_BOOL, FILTER_NULL_ON_FAILURE)) ?? throw new InvalidArgumentException(
-			'The setting redislock.confirm_release must be true or false, not ' . json_encode($value, JSON_PARTIAL_OUTPUT_ON_ERROR),
-		);
 	}
 }

@@ -4,8 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Cache;
 
-use Closure;
 use Illuminate\Cache\RedisStore;
+use Illuminate\Contracts\Foundation\Application;
 use ReflectionProperty;
 use WeakMap;
 
@@ -24,12 +24,8 @@ final class StockStores
 		$this->stores = new WeakMap();
 	}
 
-	/**
-	 * It follows the prefix and the connections, which a tenancy package changes on the existing store.
-	 *
-	 * @param Closure(array<string, mixed>, \Illuminate\Contracts\Redis\Factory): Store $make
-	 */
-	public function beside(RedisStore $store, Closure $make): Store
+	/** It follows the prefix and the connections, which a tenancy package changes on the existing store. */
+	public function beside(RedisStore $store, Application $app): Store
 	{
 		$config = [
 			'connection' => (new ReflectionProperty(RedisStore::class, 'connection'))->getValue($store),
@@ -38,7 +34,7 @@ final class StockStores
 		];
 		$known = $this->stores[$store] ?? null;
 		if ($known === null || $known[0] !== $config) {
-			$known = $this->stores[$store] = [$config, $make($config, $store->getRedis())];
+			$known = $this->stores[$store] = [$config, new Store($app, $store->getRedis(), $config)];
 		}
 		return $known[1];
 	}

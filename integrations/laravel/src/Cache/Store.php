@@ -8,6 +8,8 @@ use Illuminate\Cache\FailoverStore;
 use Illuminate\Cache\Limiters\ConcurrencyLimiter;
 use Illuminate\Cache\RedisStore;
 use Illuminate\Console\Scheduling\CacheSchedulingMutex;
+use Illuminate\Contracts\Foundation\Application;
+use Illuminate\Contracts\Redis\Factory;
 use RedisLock\Client;
 use RedisLock\Common\Retry\Retry;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
@@ -36,6 +38,8 @@ final class Store extends RedisStore
 	/** The fixed TTL of the lock that Laravel takes for onOneServer(). Other locks are spared a look at the stack. */
 	private const ONE_SERVER_SECONDS = 3600;
 
+	public readonly bool $confirmRelease;
+
 	private LockConnection $locks;
 
 	/** The store's own setting. The first lock reads it, so that a mistake there does not stop the cache. */
@@ -47,22 +51,27 @@ final class Store extends RedisStore
 
 	private LiveLocks $liveLocks;
 
-	private bool $confirmRelease;
-
 	private bool $inFailover;
 
 	private bool $renewsTasks;
 
-	/** @internal */
-	public function setLocks(LockConnection $locks, mixed $forever, UniqueJobs $uniqueJobs, LiveLocks $liveLocks, bool $confirmRelease = true, bool $inFailover = false, bool $renewsTasks = false): void
+	/** @param array<string, mixed> $config one of cache.stores in config/cache.php */
+	public function __construct(Application $app, Factory $redis, #[\SensitiveParameter] array $config)
 	{
-		$this->renewsTasks = $renewsTasks;
-		$this->confirmRelease = $confirmRelease;
-		$this->inFailover = $inFailover;
-		$this->locks = $locks;
-		$this->foreverSetting = $forever;
-		$this->uniqueJobs = $uniqueJobs;
-		$this->liveLocks = $liveLocks;
+		$settings = $app->make('config');
+		$prefix = $config['prefix'] ?? $settings->get('cache.prefix') ?? '';
+		$connection = $config['connection'] ?? 'default';
+		parent::__construct($redis, $prefix, $connection, $settings->get('cache.serializable_classes'));
+		parent::setLockConnection($config['lock_connection'] ?? $connection);
+		$servers = ($config['servers'] ?? null) ?: null;
+		$this->locks = new LockConnection($redis, Settings::name($this->lockConnection), $servers);
+		$this->foreverSetting = $config['forever'] ?? null;
+		$this->uniqueJobs = $app->make(UniqueJobs::class);
+		$this->liveLocks = $app->make(LiveLocks::class);
+		$confirms = $config['confirm_release'] ?? $settings->get('redislock.confirm_release');
+		$this->confirmRelease = Settings::confirmRelease($confirms ?? true);
+		$this->inFailover = in_array('failover', array_column((array) $settings->get('cache.stores'), 'driver'), true);
+		$this->renewsTasks = TaskLease::isOn();
 	}
 
 	/**
@@ -110,15 +119,6 @@ final class Store extends RedisStore
 	public function clientArguments(): array
 	{
 		return $this->locks->clientArguments($this->getPrefix());
-	}
-
-	/**
-	 * @param string $name
-	 * @param string $owner
-	 */
-	public function restoreLock($name, $owner): Lock
-	{
-		return $this->lock($name, 0, $owner);
 	}
 
 	/** Laravel fires no event before this method and the next two. */
@@ -213,12 +213,6 @@ final class Store extends RedisStore
 		return $this->locks->retry($afterWork);
 	}
 
-	/** @internal The setting confirm_release. */
-	public function confirmsRelease(): bool
-	{
-		return $this->confirmRelease;
-	}
-
 	/** The text before the name of every lock in Redis: what the command-line tool takes as --prefix. */
 	public function lockPrefix(): string
 	{
@@ -237,9 +231,7 @@ final class Store extends RedisStore
 	 */
 	public function setLockConnection($connection)
 	{
-		if (isset($this->locks)) {
-			$this->locks = $this->locks->named(Settings::name($connection ?? $this->connection));
-		}
+		$this->locks = $this->locks->named(Settings::name($connection ?? $this->connection));
 		return parent::setLockConnection($connection);
 	}
 

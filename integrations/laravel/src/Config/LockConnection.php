@@ -3,7 +3,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Config;
 
-use Illuminate\Contracts\Foundation\Application;
 use Illuminate\Contracts\Redis\Factory;
 use Illuminate\Redis\Connections\PhpRedisConnection;
 use RedisLock\Client;
@@ -36,24 +35,17 @@ final class LockConnection
 
 	private ConnectionSettings $settings;
 
-	private readonly Factory $redis;
-
-	/**
-	 * @param string|list<string>|null $servers DSNs that replace what config/database.php says
-	 * @param Factory|null $redis that of the cache store; null: that of $app
-	 */
+	/** @param string|list<string>|null $servers DSNs that replace what config/database.php says */
 	public function __construct(
-		Application $app,
+		private readonly Factory $redis,
 		public readonly string $name,
 		private readonly string|array|null $servers,
-		?Factory $redis = null,
 	) {
-		$this->redis = $redis ?? $app->make('redis');
 	}
 
 	public function named(string $name): self
 	{
-		return new self(app(), $name, $this->servers, $this->redis);
+		return new self($this->redis, $name, $this->servers);
 	}
 
 	/** @param bool $fences false: nobody will read the fences, so Redis need not keep them */
@@ -71,12 +63,13 @@ final class LockConnection
 		if (count($this->clients) >= self::MOST_CLIENTS) {
 			$this->clients = $this->current = [];
 		}
-		$client = $this->clients[serialize([$arguments, $fences])] ??= self::makeClient($fences, [
+		$client = $this->clients[serialize([$arguments, $fences])] ??= new Client(
 			...$arguments,
-			'retryFor' => Settings::seconds('retry_for'),
-			'persistent' => Settings::persistent(),
-			'login' => $login === null ? null : static fn () => app()->call($login),
-		]);
+			...($fences ? [] : ['fenceRetention' => 0.0]),
+			retryFor: Settings::seconds('retry_for'),
+			persistent: Settings::persistent(),
+			login: $login === null ? null : static fn () => app()->call($login),
+		);
 		return $this->current[(int) $fences][$cachePrefix] = $client;
 	}
 
@@ -219,12 +212,6 @@ final class LockConnection
 		$seconds = $this->isSharedWithLaravel() ? $this->settings()->readTimeout() : null;
 		$seconds ??= (float) ini_get('default_socket_timeout');
 		return $seconds < 0 ? INF : $seconds;
-	}
-
-	/** @param array<mixed> $arguments of Client */
-	private static function makeClient(bool $fences, #[\SensitiveParameter] array $arguments): Client
-	{
-		return new Client(...$arguments + ($fences ? [] : ['fenceRetention' => 0.0]));
 	}
 
 	private function dsn(bool $login): string

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Doctor;
 
+use Illuminate\Contracts\Redis\Factory;
 use Illuminate\Support\Env;
 use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Config\ConfigReports;
@@ -65,7 +66,7 @@ final class CacheCheck
 	{
 		$name = Settings::name($cache['connection'] ?? 'default');
 		return self::database(static fn (): mixed =>
-			(new LockConnection(app(), $name, null))->clientArguments('')[0]);
+			(new LockConnection(app(Factory::class), $name, null))->clientArguments('')[0]);
 	}
 
 	/** @return string|null a server and its database, without login and options; null: a quorum, or unknown */

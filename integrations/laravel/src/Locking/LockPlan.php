@@ -61,14 +61,14 @@ final class LockPlan
 			if ($local !== null) {
 				return [$this->localLock($local), null];
 			}
-			$made = $stores->lockAndStore($cache, $terms->store, $name, $lease, $renewFor, $terms->limit, $label);
+			$lock = $stores->fenced($cache, $terms->store, $name, $lease, $renewFor, $terms->limit, $label);
 		} catch (ValueError $problem) {
 			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);
 		}
 		if ($this->limit->isGuessed && !Environment::isDevelopment()) {
 			Reporter::log(WorkReports::unenforcedTimeout($this->work->name()));
 		}
-		return $made;
+		return [$lock, $cache instanceof Store ? $cache : null];
 	}
 
 	/** Seconds between two refreshes of a rotating password; INF: there is none. */

@@ -36,7 +36,7 @@ trait InteractsWithLocks
 			} else {
 				$stores->get($store)->client()->forceRelease($name);
 			}
-			$lock = $stores->fenced($store, $name, lease: 30.0);
+			$lock = $stores->fenced($found, $store, $name, lease: 30.0);
 			$fence = $lock->acquire();
 			$lock->release();
 			return $fence;
