@@ -4,7 +4,6 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Cache;
 
 use RedisLock\Mutex;
-use Throwable;
 use WeakMap;
 
 /**
@@ -82,12 +81,8 @@ final class LiveLocks
 			rescue(static fn () => $mutex->isHeld() && $mutex->release());
 		}
 		foreach ($this->locks as $lock => $release) {
-			try {
-				if ($release) {
-					$lock->releaseIfPrivate();
-				}
-			} catch (Throwable $problem) {
-				report($problem);
+			if ($release) {
+				rescue($lock->releaseIfPrivate(...));
 			}
 		}
 	}

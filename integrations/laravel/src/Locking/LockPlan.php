@@ -80,16 +80,10 @@ final class LockPlan
 	/** For how many seconds the work may keep its lock. */
 	public function renewal(): float
 	{
-		return $this->renewal ??= $this->findRenewal();
-	}
-
-	private function findRenewal(): float
-	{
-		if (!$this->limit->isOpen) {
-			return $this->limit->renewal($this->lease);
-		}
-		$forever = $this->lease + (float) Settings::seconds('forever', $this->settings);
-		return max($forever, $this->limit->renewal($this->lease));
+		return $this->renewal ??= max(
+			$this->limit->renewal($this->lease),
+			$this->limit->isOpen ? $this->lease + (float) Settings::seconds('forever', $this->settings) : 0.0,
+		);
 	}
 
 	private function localLock(ArrayStore|FileStore|DatabaseStore $store): LocalFence

@@ -8,7 +8,6 @@ use Fiber;
 use RedisLock\Common\Support\Report;
 use RedisLock\Laravel\Cache\LiveLocks;
 use RedisLock\Laravel\Config\Settings;
-use RedisLock\Laravel\Locking\Terms;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 
