@@ -18,7 +18,6 @@ use Illuminate\Database\Events\TransactionRolledBack;
 use Illuminate\Http\Client\Events\RequestSending;
 use Illuminate\Mail\Events\MessageSending;
 use Illuminate\Notifications\Events\NotificationSending;
-use Illuminate\Queue\Events\JobPopping;
 use Illuminate\Queue\Events\JobQueued;
 use Illuminate\Queue\Events\QueueFailedOver;
 use Illuminate\Queue\Queue;
@@ -29,7 +28,6 @@ use RedisLock\Laravel\Checkpoint\RedisConnections;
 use RedisLock\Laravel\Checkpoint\Transactions;
 use RedisLock\Laravel\Locking\ConnectionHooks;
 use RedisLock\Laravel\Reload\CurrentRows;
-use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Laravel\Support\QueryHooks;
 use RedisLock\Laravel\Writes\CallbackWatcher;
 use RedisLock\Laravel\Writes\ConnectionNotes;
@@ -66,7 +64,6 @@ final class Hooks implements ConnectionHooks
 		$events->listen(TransactionRolledBack::class, static function (TransactionRolledBack $event): void {
 			Transactions::afterRollback($event->connection);
 		});
-		$events->listen(JobPopping::class, static fn () => DatabaseConnections::refresh());
 		$events->listen(JobQueued::class, static fn (JobQueued $event) => Checkpoints::afterDispatch($event));
 		$events->listen(CommandExecuted::class, static function (CommandExecuted $event): void {
 			RedisConnections::track($event);

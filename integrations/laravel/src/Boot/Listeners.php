@@ -46,6 +46,7 @@ use RedisLock\Laravel\Reload\StaleModelException;
 use RedisLock\Laravel\Reload\Watcher;
 use RedisLock\Laravel\Requeueing\Contention;
 use RedisLock\Laravel\Support\CallStack;
+use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\Laravel\Tasks\EventMutex;
@@ -223,6 +224,7 @@ final class Listeners
 	private static function jobRuns(Dispatcher $events, WorkerTimeout $worker): void
 	{
 		$events->listen(JobPopping::class, static function (JobPopping $event): void {
+			DatabaseConnections::refresh();
 			// Stop the worker before it takes a job, because it would otherwise fail each of them in turn.
 			Capabilities::checkVersion();
 			Recovery::beforePoll($event->connectionName);
