@@ -26,6 +26,8 @@ use WeakMap;
  * UPDATE and not at the model's events, so it also covers quiet saves. A model that Eloquent has announced under the
  * lock costs no query.
  *
+ * All running locks share one object, which is among the QueryHooks for as long as any of them runs fenced work.
+ *
  * @internal
  */
 final class StaleSaves
@@ -56,7 +58,7 @@ final class StaleSaves
 		$this->conversions = new Conversions();
 		$this->writes = new OwnWrites($this->conversions);
 		$this->unsynced = new UnsyncedSaves();
-		QueryHooks::$active[self::class] = $this->beforeStatement(...);
+		QueryHooks::$active[self::class] = $this;
 		WildcardListeners::listen($events, self::EVENTS, function (string $event, array $payload): void {
 			$isRead = str_starts_with($event, 'eloquent.retrieved: ') || str_starts_with($event, 'eloquent.created: ');
 			if ($isRead && ($payload[0] ?? null) instanceof Model) {
@@ -70,7 +72,6 @@ final class StaleSaves
 	{
 		$events = Model::getEventDispatcher();
 		$check = self::active() ?? new self($events instanceof EventFake ? $events->dispatcher : $events);
-		$running->saves = $check;
 		$running->number = ++$check->lastLock;
 		if ($caller->isObserver) {
 			$check->unsynced->addRunning();
@@ -79,10 +80,9 @@ final class StaleSaves
 
 	public static function end(RunningLock $running): void
 	{
-		$check = $running->saves;
-		$running->saves = null;
 		$running->number = 0;
-		if ($check instanceof self && self::active() === null) {
+		$check = self::active();
+		if ($check !== null && self::innermostLock() === 0) {
 			unset(QueryHooks::$active[self::class]);
 			WildcardListeners::forget($check->events, self::EVENTS);
 		}
@@ -104,19 +104,12 @@ final class StaleSaves
 		}
 	}
 
-	/** It exists while this process runs fenced code. */
-	private static function active(): ?self
-	{
-		foreach (RunningLock::all() as $running) {
-			if ($running->saves instanceof self) {
-				return $running->saves;
-			}
-		}
-		return null;
-	}
-
-	/** @throws StaleModelException */
-	private function beforeStatement(Connection $db, string $sql): void
+	/**
+	 * Checks a statement before it is sent.
+	 *
+	 * @throws StaleModelException
+	 */
+	public function __invoke(Connection $db, string $sql): void
 	{
 		if (str_starts_with($sql, 'select ')) {
 			if (str_ends_with($sql, ' limit 1')) {
@@ -157,10 +150,22 @@ final class StaleSaves
 		}
 	}
 
+	private static function active(): ?self
+	{
+		$hook = QueryHooks::$active[self::class] ?? null;
+		return $hook instanceof self ? $hook : null;
+	}
+
+	/** Returns its number, or 0 if no lock runs fenced work. */
+	private static function innermostLock(): int
+	{
+		return max([0, ...array_column(RunningLock::all(), 'number')]);
+	}
+
 	private function check(Model $model, Builder $update, Connection $db, string $sql): void
 	{
 		// What an outer lock has read is from before an inner one.
-		$isCurrent = ($this->current[$model] ?? 0) >= max([0, ...array_column(RunningLock::all(), 'number')]);
+		$isCurrent = ($this->current[$model] ?? 0) >= self::innermostLock();
 		if ($isCurrent || Scope::claimsOn(ConnectionName::of($db)) === []) {
 			return;
 		}

@@ -16,7 +16,8 @@ use RedisLock\Pdo\Writes\UnfinishedException;
 
 /**
  * One lock of a job, a route or run(), and all that is known about it. LockedRun puts it on the stack and ends it.
- * Each other field has one writer, which its comment names.
+ * The comment of each field names the class that sets it. What only lasts while the work runs is cleared by that class
+ * too, and the rest goes with this object.
  *
  * @internal
  */
@@ -40,16 +41,13 @@ final class RunningLock
 	/** From GuardedRun, while checkpoints may stop the work. */
 	public ?Guard $guard = null;
 
-	/** From StaleSaves, while fenced work runs. All running locks share one object of that class. */
-	public ?object $saves = null;
-
-	/** From StaleSaves, which numbers the locks in the order in which their work begins. */
+	/** From StaleSaves, which numbers the locks in the order in which their fenced work begins. Otherwise it is 0. */
 	public int $number = 0;
 
 	/** From UnfinishedWork: the queue's job in which the work has begun. */
 	public ?Job $queued = null;
 
-	/** From UnfinishedWork: the first flagged ID that the work has met. */
+	/** From UnfinishedWork, until end(): the first flagged ID that the work has met. */
 	public ?UnfinishedException $flagged = null;
 
 	/** From OldSnapshot, as the next two, while the work runs inside a caller's transaction on MySQL. */

@@ -46,10 +46,11 @@ final class OldSnapshot
 			return;
 		}
 		$running->oldScope->close();
+		$connections = $running->oldConnections;
 		$running->oldScope = null;
-		$running->oldTransactions = [];
-		array_map(self::recordIfUncounted(...), $running->oldConnections);
-		array_map(PdoSwitch::offIfUnused(...), $running->oldConnections);
+		$running->oldConnections = $running->oldTransactions = [];
+		array_map(self::recordIfUncounted(...), $connections);
+		array_map(PdoSwitch::offIfUnused(...), $connections);
 	}
 
 	/** Whether a plain read in this connection's transaction could miss an earlier holder. It may take the snapshot. */
