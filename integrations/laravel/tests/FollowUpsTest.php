@@ -8,6 +8,7 @@ use App\Jobs\ScriptedJob;
 use App\Models\Counter;
 use Closure;
 use DomainException;
+use Illuminate\Container\Container;
 use Illuminate\Support\Facades\Bus;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
@@ -64,6 +65,19 @@ final class FollowUpsTest extends RunTestCase
 			Bus::dispatch(self::job(static fn () => self::add())),
 		]), DomainException::class);
 		self::fenced(static fn () => null);
+		$this->assertCounters(1, 0);
+	}
+
+	public function testAJobFromACopyOfTheContainerIsNotLost(): void
+	{
+		self::fenced(function (): void {
+			Container::setInstance(clone $this->app);
+			try {
+				Bus::dispatch(self::job(static fn () => self::add()));
+			} finally {
+				Container::setInstance($this->app);
+			}
+		});
 		$this->assertCounters(1, 0);
 	}
 

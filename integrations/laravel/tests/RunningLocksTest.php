@@ -8,6 +8,7 @@ use App\Jobs\ScriptedJob;
 use App\Models\Counter;
 use DomainException;
 use Fiber;
+use Illuminate\Container\Container;
 use Illuminate\Support\Facades\Cache;
 use LogicException;
 use PHPUnit\Framework\Attributes\TestWith;
@@ -15,6 +16,7 @@ use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\NotAcquiredException;
+use ReflectionProperty;
 
 /** The stack of running locks has each lock for as long as its work runs, and no longer. */
 final class RunningLocksTest extends RunTestCase
@@ -66,6 +68,20 @@ final class RunningLocksTest extends RunTestCase
 		dispatch_sync(new ScriptedJob(static fn ($job) => $job->fence(), [$permit(), $around, $permit()]));
 		$this->assertSame($tokens[0], $tokens[1]);
 		$this->assertGreaterThan($tokens[0], ScriptedJob::$result);
+	}
+
+	/** A package's test suite may not register our provider, and can still lock on Laravel's own "redis" store. */
+	public function testALockNeedsNoBindingOfTheProvider(): void
+	{
+		$this->useDatabase('sqlite');
+		config(['cache.stores.stock' => ['driver' => 'redis']]);
+		$instances = (new ReflectionProperty(Container::class, 'instances'))->getValue($this->app);
+		foreach (preg_grep('/^RedisLock/', array_keys($instances + $this->app->getBindings())) as $name) {
+			unset($this->app[$name]);
+		}
+
+		Fenced::writes('counter:1')->onStore('stock')->run(static fn () => self::add());
+		$this->assertCounters(1, 0);
 	}
 
 	/** @return list<string> */

@@ -155,7 +155,7 @@ final class Delivery
 			return true;
 		}
 		if ($mayFollow) {
-			app(FollowUps::class)->add($entry);
+			FollowUps::add($entry);
 			return false;
 		}
 		if ($isSynchronous) {

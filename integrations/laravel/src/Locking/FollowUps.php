@@ -18,10 +18,10 @@ use Throwable;
  */
 final class FollowUps
 {
-	/** @var list<SyncJob> */
-	private array $jobs = [];
+	/** @var list<SyncJob> not in the container, because the work may replace that before it releases its lock */
+	private static array $jobs = [];
 
-	private bool $isRunning = false;
+	private static bool $isRunning = false;
 
 	/** Only in a test does "sync" stand in for a real queue. Elsewhere, the caller may rely on the job's outcome. */
 	public static function applyTo(Terms $terms): bool
@@ -30,30 +30,34 @@ final class FollowUps
 		return array_filter(self::held(), $isSame) !== [] && Environment::isTest();
 	}
 
-	public function add(SyncJob $job): void
+	public static function add(SyncJob $job): void
 	{
 		// Mark the job as released, so that Laravel does not go on with its chain or batch. Keep its payload, because
 		// that has the owner of a unique job's lock.
 		$job->release();
-		$this->jobs[] = new SyncJob(app(), $job->getRawBody(), $job->getConnectionName(), $job->getQueue());
+		self::$jobs[] = new SyncJob(app(), $job->getRawBody(), $job->getConnectionName(), $job->getQueue());
 	}
 
 	/** Runs the jobs if this was the last lock, and then throws the first of their exceptions. */
-	public function afterRelease(): void
+	public static function afterRelease(): void
 	{
-		if (self::held() !== [] || $this->isRunning) {
+		if (self::$jobs === [] || self::$isRunning || self::held() !== []) {
 			return;
 		}
-		$this->isRunning = true;
+		self::$isRunning = true;
 		$failure = null;
-		while (($job = array_shift($this->jobs)) !== null) {
-			try {
-				app('queue.worker')->process($job->getConnectionName(), $job, new WorkerOptions());
-			} catch (Throwable $problem) {
-				$failure ??= $problem;
+		try {
+			while (($job = array_shift(self::$jobs)) !== null) {
+				try {
+					app('queue.worker')->process($job->getConnectionName(), $job, new WorkerOptions());
+				} catch (Throwable $problem) {
+					$failure ??= $problem;
+				}
 			}
+		} finally {
+			// A fiber that is destroyed here must not stop the follow-ups of later tests.
+			self::$isRunning = false;
 		}
-		$this->isRunning = false;
 		if ($failure !== null) {
 			throw $failure;
 		}

@@ -60,7 +60,7 @@ final class GuardedRun implements Guard
 	public function run(Closure $code, float $grace, float $loginEvery): mixed
 	{
 		$open = DatabaseConnections::open();
-		app(ConnectionHooks::class)->catchUp($open);
+		Hooks::catchUp($open);
 		$this->levels = DatabaseConnections::transactionLevels($open);
 		$this->loginEvery = $loginEvery;
 		$this->loginAt = hrtime(true) / 1e9 + $loginEvery;

@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Locking;
 
 use Closure;
-use Illuminate\Contracts\Foundation\Application;
 use Illuminate\Support\Facades\Config;
 use LogicException;
 use RedisLock\Common\Retry\Reacquisition;
@@ -58,9 +57,6 @@ final class LockedRun
 
 	private readonly float $grace;
 
-	/** We keep it, because the work may replace the container. */
-	private readonly Application $app;
-
 	/** @var list<string> */
 	private readonly array $connections;
 
@@ -82,11 +78,10 @@ final class LockedRun
 		$this->wait = $terms->wait ?? (float) Settings::seconds('fenced.wait', $settings);
 		$this->grace = $terms->grace ?? (float) Settings::seconds('fenced.grace', $settings);
 		$this->connections = $terms->fencedConnections();
-		$this->app = app();
 		WorkReports::check($work, $terms, $settings);
 		// Work that has lost its lock must not wait for the lock of the work that it starts.
 		Checkpoints::reach();
-		[$lock, $this->store] = $this->plan->lockAndStore(new LockStores($this->app), $label);
+		[$lock, $this->store] = $this->plan->lockAndStore(new LockStores(app()), $label);
 		$this->lock = $lock;
 		$tenant = $this->store?->lockPrefix();
 		$this->running = new RunningLock(
@@ -186,9 +181,7 @@ final class LockedRun
 			}
 		} finally {
 			$this->running->end();
-			if ($this->app->resolved(FollowUps::class)) {
-				$this->app->make(FollowUps::class)->afterRelease();
-			}
+			FollowUps::afterRelease();
 		}
 	}
 

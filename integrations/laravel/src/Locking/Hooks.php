@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Boot;
+namespace RedisLock\Laravel\Locking;
 
 use Illuminate\Cache\Events\CacheFailedOver;
 use Illuminate\Cache\Events\CacheFlushing;
@@ -26,7 +26,6 @@ use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Checkpoint\CommitListeners;
 use RedisLock\Laravel\Checkpoint\RedisConnections;
 use RedisLock\Laravel\Checkpoint\Transactions;
-use RedisLock\Laravel\Locking\ConnectionHooks;
 use RedisLock\Laravel\Reload\CurrentRows;
 use RedisLock\Laravel\Support\QueryHooks;
 use RedisLock\Laravel\Writes\CallbackWatcher;
@@ -39,7 +38,7 @@ use RedisLock\LostException;
  *
  * @internal
  */
-final class Hooks implements ConnectionHooks
+final class Hooks
 {
 	private const EVENTS = [
 		CacheFlushing::class,
@@ -87,7 +86,12 @@ final class Hooks implements ConnectionHooks
 		});
 	}
 
-	public function catchUp(array $open): void
+	/**
+	 * Adds the hooks to Redis, and to those database connections that no event has announced.
+	 *
+	 * @param array<Connection> $open
+	 */
+	public static function catchUp(array $open): void
 	{
 		foreach ($open as $connection) {
 			if (!ConnectionNotes::of($connection)->isHooked) {
