@@ -82,13 +82,9 @@ final class Delivery
 	/** A flush, or a message without a lock, can set off a batch of fenced messages. */
 	public function passOn(Dispatch $dispatch, Envelope $envelope, StackInterface $stack): Envelope
 	{
-		$writes = $this->writes;
-		if (!$writes?->hasBatches()) {
-			return $stack->next()->handle($envelope, $stack);
-		}
-		$run = static fn (Envelope $envelope, array $batch = [], ?Closure $settle = null): Envelope =>
-			$writes->run($dispatch, Work::ofMessage($envelope), $batch, self::restOfBus($envelope, $stack), $settle);
-		return $writes->withBatch($envelope, null, $run);
+		return $this->writes?->hasBatches()
+			? $this->writes->run($dispatch, Work::ofMessage($envelope), null, self::restOfBus($envelope, $stack))
+			: $stack->next()->handle($envelope, $stack);
 	}
 
 	private function attempt(
@@ -135,7 +131,8 @@ final class Delivery
 		if ($dispatch->confirmEarlyLock() || $dispatch->held() !== null) {
 			return $dispatch->held();
 		}
-		if ($dispatch->isTooLateFor($required)) {
+		// Without a database, it does not matter what has run before the lock.
+		if ($this->writes !== null && $dispatch->isTooLateFor($required)) {
 			$this->refuseLateLock($dispatch, $envelope);
 		}
 		$work = Work::ofMessage($envelope);
@@ -197,9 +194,7 @@ final class Delivery
 	): Envelope {
 		$envelope = $this->withLock(MessageLabel::unmark($envelope), $held);
 		$work = Work::ofMessage($envelope);
-		$run = fn (Envelope $envelope, array $batch = [], ?Closure $settle = null): Envelope =>
-			$this->locker->run($dispatch, $required, $work, self::restOfBus($envelope, $stack), $batch, $settle);
-		return $this->writes?->withBatch($envelope, $dispatch->claim(), $run) ?? $run($envelope);
+		return $this->locker->run($dispatch, $required, $work, self::restOfBus($envelope, $stack));
 	}
 
 	private function withLock(Envelope $envelope, HeldLock $held): Envelope
@@ -207,16 +202,21 @@ final class Delivery
 		$others = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
 		$acknowledge = $envelope->last(AckStamp::class);
 		if ($acknowledge !== null) {
-			$acknowledge = $this->dispatches->finishOnAck($held, $acknowledge);
-			$envelope = $envelope->withoutAll(AckStamp::class)->with($acknowledge);
+			$envelope = self::withAck($envelope, $this->dispatches->finishOnAck($held, $acknowledge));
 		}
 		$arguments = new HandlerArgumentsStamp([$held->lock, ...$others]);
 		return $envelope->withoutAll(HandlerArgumentsStamp::class)->with($arguments);
 	}
 
-	/** @return Closure(): Envelope */
+	/** @return Closure(?AckStamp): Envelope */
 	private static function restOfBus(Envelope $envelope, StackInterface $stack): Closure
 	{
-		return static fn (): Envelope => $stack->next()->handle($envelope, $stack);
+		return static fn (?AckStamp $stamp): Envelope =>
+			$stack->next()->handle($stamp === null ? $envelope : self::withAck($envelope, $stamp), $stack);
+	}
+
+	private static function withAck(Envelope $envelope, AckStamp $stamp): Envelope
+	{
+		return $envelope->withoutAll(AckStamp::class)->with($stamp);
 	}
 }

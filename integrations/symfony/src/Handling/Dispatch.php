@@ -28,7 +28,7 @@ use Throwable;
  */
 final class Dispatch
 {
-	/** The work's own lock. */
+	/** The lock that the work runs under. */
 	private ?HeldLock $held = null;
 
 	/** The lock belongs to an enclosing message, which releases it. */
@@ -36,7 +36,7 @@ final class Dispatch
 
 	private ?Claim $claim = null;
 
-	/** Fences the middleware of a synchronous message. */
+	/** Fences the middleware around an early or late lock. The handler has a scope of its own in FencedWrites. */
 	private ?Scope $scope = null;
 
 	/** Until the message is handled, or turns out not to need that lock. */
@@ -79,8 +79,8 @@ final class Dispatch
 	private array $finished = [];
 
 	/**
-	 * @param string|null $queue the transport from which a worker has received this message, or the one that sent it
-	 * @param bool $mayLockLate the application has a database, which middleware may read before the lock is acquired
+	 * @param string|null $queue the transport from which a worker has received this message, or that of its sender
+	 * @param bool $mayLockLate middleware may run before the lock is acquired, or before an early lock is confirmed
 	 */
 	public function __construct(
 		public readonly ?self $parent,

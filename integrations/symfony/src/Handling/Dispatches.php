@@ -32,12 +32,8 @@ final class Dispatches
 	/** @var WeakMap<HeldLock, true>|null the locks of a worker's messages, for as long as their envelopes exist */
 	private ?WeakMap $unacknowledged = null;
 
-	/** @param bool $canFence the application has a database whose writes can be fenced */
-	public function __construct(
-		private readonly Checkpoints $checkpoints,
-		private readonly Connections $connections,
-		private readonly bool $canFence = false,
-	) {
+	public function __construct(private readonly Checkpoints $checkpoints, private readonly Connections $connections)
+	{
 	}
 
 	public function current(): ?Dispatch
@@ -60,7 +56,6 @@ final class Dispatches
 		[$parent, $queue] = $envelope?->last(ConsumedByWorkerStamp::class) === null
 			? [$outer, $outer?->queue]
 			: [null, $envelope->last(ReceivedStamp::class)?->getTransportName()];
-		$mayLockLate = $mayLockLate && $this->canFence;
 		$dispatch = new Dispatch($parent, $queue, $mayLockLate, $this->checkpoints, $this->connections);
 		try {
 			$this->innermost[$fiber] = $dispatch;

@@ -20,26 +20,17 @@ use Throwable;
  */
 final class FencedHandling
 {
-	/** @var array<int, int> */
-	private readonly array $levels;
-
 	/** @var list<array{AckStamp, Envelope, ?Throwable, bool}> the last says that the message's work was committed */
 	public array $acknowledgements = [];
 
 	public function __construct(private readonly Scope $scope, private readonly Connections $connections)
 	{
-		$this->levels = $connections->transactionLevels();
 	}
 
 	public function acknowledge(AckStamp $stamp, Envelope $envelope, ?Throwable $problem): void
 	{
 		$isCommitted = $this->scope->refusal() === null && !$this->connections->isInTransaction();
 		$this->acknowledgements[] = [$stamp, $envelope, $problem, $isCommitted];
-	}
-
-	public function rollBack(): void
-	{
-		$this->connections->rollBackTo($this->levels);
 	}
 
 	/** @param Throwable|null $failure what the bus threw, which has rolled its transaction back */

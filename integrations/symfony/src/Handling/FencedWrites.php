@@ -135,77 +135,46 @@ final class FencedWrites
 	}
 
 	/**
-	 * Prepares the run of a message that may set off a batch, or be put aside in one.
+	 * Runs the work under its own claim, and under those of a batch that it may set off.
 	 *
-	 * @param Claim|null $claim null: the message is not fenced, though it may set off a batch of messages that are
-	 * @param Closure(Envelope, list<Claim>=, (Closure(Envelope): bool)|null=): Envelope $run also gets the claims of
-	 *        that batch, and the $settle for run()
-	 */
-	public function withBatch(Envelope $envelope, ?Claim $claim, Closure $run): Envelope
-	{
-		$batch = $this->batchOf($envelope);
-		if ($claim === null && $batch === []) {
-			return $run($envelope);
-		}
-		$stamp = $envelope->last(AckStamp::class);
-		$isSettled = $envelope->last(FlushBatchHandlersStamp::class) !== null;
-		if ($stamp !== null) {
-			$acknowledge = function (Envelope $handled, ?Throwable $problem = null) use ($stamp, &$isSettled): void {
-				$isSettled = true;
-				unset($this->batched[$stamp]);
-				if ($this->running === null) {
-					$stamp->ack($handled, $problem);
-				} else {
-					$this->running->acknowledge($stamp, $handled, $problem);
-				}
-			};
-			$envelope = $envelope->withoutAll(AckStamp::class)->with(new AckStamp($acknowledge));
-		}
-		try {
-			// A message in a batch fails through its acknowledgement, and must not fail twice.
-			return $run($envelope, $batch, function (Envelope $handled) use ($stamp, $claim, &$isSettled): bool {
-				return $this->putAside($handled, $stamp, $claim) || $isSettled;
-			});
-		} catch (HandlerFailedException $failure) {
-			// Another handler of the message has failed, and the batch handler still has it.
-			$this->putAside($failure->getEnvelope(), $stamp, $claim);
-			$isRefused = array_filter(array_column(array_filter([$claim, ...$batch]), 'refusal')) !== [];
-			throw $isRefused ? $this->withoutLateSuccesses($failure) : $failure;
-		}
-	}
-
-	/**
 	 * @template T
-	 * @param array<Claim> $claims
-	 * @param Closure(): T $handler
-	 * @param (Closure(T): bool)|null $settle gets the result, and says whether an acknowledgement reports a refusal
+	 * @param Claim|null $claim null: the message is not fenced, though it may set off a batch of messages that are
+	 * @param Closure(?AckStamp): T $handler gets the stamp that must replace the message's own, if there is one
 	 * @return T
 	 */
-	public function run(Dispatch $dispatch, Work $work, array $claims, Closure $handler, ?Closure $settle): mixed
+	public function run(Dispatch $dispatch, Work $work, ?Claim $claim, Closure $handler): mixed
 	{
+		$claims = array_filter([$claim, ...($work->envelope === null ? [] : $this->batchOf($work->envelope))]);
 		if ($claims === []) {
-			return $handler();
+			return $handler(null);
 		}
-		$isSettled = false;
-		$job = function () use ($dispatch, $work, $handler, $settle, &$isSettled): mixed {
+		$stamp = $work->envelope?->last(AckStamp::class);
+		$isSettled = $work->envelope?->last(FlushBatchHandlersStamp::class) !== null;
+		$job = function () use ($dispatch, $work, $claim, $handler, $stamp, &$isSettled): mixed {
 			$this->readCurrentData($dispatch, $work);
-			$result = $handler();
+			$result = $handler($stamp === null ? null : $this->holdBack($stamp, $isSettled));
 			OutdatedEntities::noteEndOfWork();
-			$isSettled = $settle !== null && $settle($result);
+			$isSettled = ($result instanceof Envelope && $this->putAside($result, $stamp, $claim)) || $isSettled;
 			return $result;
 		};
+		$levels = $this->connections->transactionLevels();
 		$outer = $this->running;
 		$scope = Scope::open($claims, $this->databases->names);
 		$running = $this->running = new FencedHandling($scope, $this->connections);
 		try {
+			// A message in a batch fails through its acknowledgement, and must not fail twice.
 			return $scope->run($job, static function () use (&$isSettled): bool {
 				return $isSettled;
 			});
+		} catch (HandlerFailedException $failure) {
+			// Another handler of the message has failed, and the batch handler still has it.
+			$this->putAside($failure->getEnvelope(), $stamp, $claim);
+			throw $scope->refusal() === null ? $failure : $this->withoutLateSuccesses($failure);
 		} finally {
 			$this->running = $outer;
 			$isRefused = $scope->refusal() !== null;
 			if ($isRefused) {
-				$running->rollBack();
+				$this->connections->rollBackTo($levels);
 			}
 			if ($isRefused || $dispatch->held()?->lock->timesStopped() > 0) {
 				$this->reloader->discardUnflushed();
@@ -214,6 +183,20 @@ final class FencedWrites
 				$dispatch->acknowledgeAtEnd($running->sendAcknowledgements(...));
 			}
 		}
+	}
+
+	/** Returns a stamp that leaves the acknowledgement to the work that is running by then. */
+	private function holdBack(AckStamp $stamp, bool &$isSettled): AckStamp
+	{
+		return new AckStamp(function (Envelope $handled, ?Throwable $problem = null) use ($stamp, &$isSettled): void {
+			$isSettled = true;
+			unset($this->batched[$stamp]);
+			if ($this->running === null) {
+				$stamp->ack($handled, $problem);
+			} else {
+				$this->running->acknowledge($stamp, $handled, $problem);
+			}
+		});
 	}
 
 	/**

@@ -29,7 +29,8 @@ final class HeldLock
 	/** @var array<string, mixed> */
 	public array $logContext = [];
 
-	public bool $hasFailed = false;
+	/** Null until finish(). */
+	public ?bool $hasFailed = null;
 
 	/** Locker has released it, or kept it for the retry. */
 	public bool $isEnded = false;
@@ -38,7 +39,6 @@ final class HeldLock
 	public readonly int $fence;
 
 	private readonly int $since;
-	private bool $finished = false;
 
 	/** @param Closure(self): void $onEnd */
 	public function __construct(
@@ -57,12 +57,12 @@ final class HeldLock
 	/** Records the handler's outcome. True the first time: a batch handler can acknowledge a message and throw too. */
 	public function finish(bool $hasFailed): bool
 	{
-		if ($this->finished) {
+		if ($this->hasFailed !== null) {
 			return false;
 		}
 		$this->hasFailed = $hasFailed;
 		$this->minHold = $hasFailed ? 0.0 : max($this->minHoldAfterSuccess, $this->minHoldOfBorrowers);
-		return $this->finished = true;
+		return true;
 	}
 
 	/** Hands the lock back to Locker. Call it when the work is committed or rolled back. */

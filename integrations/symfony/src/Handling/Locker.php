@@ -14,7 +14,6 @@ use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Report;
 use RedisLock\LockProvider;
 use RedisLock\Mutex;
-use RedisLock\Pdo\Table\Claim;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Config\Timeouts;
 use RedisLock\Symfony\Locks\LockName;
@@ -23,6 +22,7 @@ use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Requeueing\Waker;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Support\CheckpointRenewal;
+use Symfony\Component\Messenger\Stamp\AckStamp;
 use Throwable;
 
 /**
@@ -98,30 +98,21 @@ final class Locker
 	 * Runs the work under the lock that the dispatch holds, with its writes fenced and with current data.
 	 *
 	 * @template T
-	 * @param Closure(): T $handler
-	 * @param array<Claim> $batch this argument and the next come from FencedWrites::withBatch()
-	 * @param (Closure(T): bool)|null $settle
+	 * @param Closure(?AckStamp): T $handler as for FencedWrites::run()
 	 * @return T
 	 */
-	public function run(
-		Dispatch $dispatch,
-		Requirement $required,
-		Work $work,
-		Closure $handler,
-		array $batch = [],
-		?Closure $settle = null,
-	): mixed {
+	public function run(Dispatch $dispatch, Requirement $required, Work $work, Closure $handler): mixed
+	{
 		$held = $dispatch->held();
 		assert($held !== null);
 		$held->lock->useOnce($this->writes?->once);
-		$guarded = function () use ($dispatch, $held, $work, $handler): mixed {
+		$guarded = function (?AckStamp $stamp) use ($dispatch, $held, $work, $handler): mixed {
 			$dispatch->beginWork();
-			return $this->guard->run($held, $work, $handler);
+			return $this->guard->run($held, $work, static fn (): mixed => $handler($stamp));
 		};
-		$claims = array_filter([$dispatch->claim(), ...$batch]);
 		return $dispatch->runLocked($work->subject(), $required, fn (): mixed => $this->writes === null
-			? $guarded()
-			: $this->writes->run($dispatch, $work, $claims, $guarded, $settle));
+			? $guarded(null)
+			: $this->writes->run($dispatch, $work, $dispatch->claim(), $guarded));
 	}
 
 	private function take(Dispatch $dispatch, Requirement $required, Work $work, float $wait): ?HeldLock
