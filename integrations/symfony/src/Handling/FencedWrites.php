@@ -57,8 +57,8 @@ final class FencedWrites
 	 */
 	private WeakMap $batched;
 
-	/** That of the innermost message. */
-	private ?FencedHandling $running = null;
+	/** @var array<int, FencedHandling> the innermost one is last. Fibers can end theirs in any order */
+	private array $running = [];
 
 	private readonly Reloader $reloader;
 
@@ -158,9 +158,8 @@ final class FencedWrites
 			return $result;
 		};
 		$levels = $this->connections->transactionLevels();
-		$outer = $this->running;
 		$scope = Scope::open($claims, $this->databases->names);
-		$running = $this->running = new FencedHandling($scope, $this->connections);
+		$running = $this->running[spl_object_id($scope)] = new FencedHandling($scope, $this->connections);
 		try {
 			// A message in a batch fails through its acknowledgement, and must not fail twice.
 			return $scope->run($job, static function () use (&$isSettled): bool {
@@ -171,7 +170,7 @@ final class FencedWrites
 			$this->putAside($failure->getEnvelope(), $stamp, $claim);
 			throw $scope->refusal() === null ? $failure : $this->withoutLateSuccesses($failure);
 		} finally {
-			$this->running = $outer;
+			unset($this->running[spl_object_id($scope)]);
 			$isRefused = $scope->refusal() !== null;
 			if ($isRefused) {
 				$this->connections->rollBackTo($levels);
@@ -191,10 +190,10 @@ final class FencedWrites
 		return new AckStamp(function (Envelope $handled, ?Throwable $problem = null) use ($stamp, &$isSettled): void {
 			$isSettled = true;
 			unset($this->batched[$stamp]);
-			if ($this->running === null) {
+			if ($this->running === []) {
 				$stamp->ack($handled, $problem);
 			} else {
-				$this->running->acknowledge($stamp, $handled, $problem);
+				end($this->running)->acknowledge($stamp, $handled, $problem);
 			}
 		});
 	}
