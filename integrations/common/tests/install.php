@@ -31,5 +31,10 @@ foreach (['laravel' => ['common', 'pdo'], 'symfony' => ['common', 'pdo'], 'commo
 		same(phpversion('redislock'), $required, "the redislock/$other of redislock/$name");
 	}
 }
+// These refuse an older extension when they start, so Composer must not choose them beside one.
+$minor = implode('.', array_slice(explode('.', phpversion('redislock')), 0, 2));
+foreach (['laravel', 'symfony', 'common', 'cli'] as $name) {
+	same("^$minor", $manifest($name)['require']['ext-redislock'], "the extension of redislock/$name");
+}
 done();
 exit(Checks::$failed === 0 ? 0 : 1);
