@@ -47,6 +47,10 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 	public function testTheServerRefusesTheCallbacksOwnCommit(string $driver, ?string $sql): void
 	{
 		$this->open($driver);
+		if ($driver === 'mysql') {
+			// Otherwise, MariaDB 11 already rejects the stale update, and the callback never reaches its commit.
+			$this->pdo->exec('SET @unused = 0 /*M!110602 , innodb_snapshot_isolation = OFF */');
+		}
 		$work = function () use ($sql): void {
 			$this->add(between: $this->takeOver(...));
 			if ($sql === null) {
