@@ -4,7 +4,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence;
 
-use PDO;
 use PHPUnit\Framework\Attributes\Group;
 
 /** The commit of once() fails while its transaction stays open, although DBAL no longer counts it. */
@@ -31,7 +30,8 @@ final class OnceRefusedCommitTest extends FenceTestCase
 	{
 		$app = $this->shop('mysql', ['once' => true]);
 		$read = static function () use ($app, &$rows): void {
-			$app->db->getNativeConnection()->setAttribute(PDO::MYSQL_ATTR_USE_BUFFERED_QUERY, false);
+			$buffered = constant((PHP_VERSION_ID >= 80400 ? 'Pdo\Mysql::' : 'PDO::MYSQL_') . 'ATTR_USE_BUFFERED_QUERY');
+			$app->db->getNativeConnection()->setAttribute($buffered, false);
 			$rows = $app->db->getNativeConnection()->query('SELECT * FROM counters');
 		};
 		$this->failureOf(static fn () => $app->service('once')->run('id', $read));
