@@ -1,6 +1,8 @@
 /* Replies: every type, in pieces of every size, and whatever a broken server can send. */
 #include "support.h"
 
+#include <hiredis/hiredis.h>
+
 #include "rl_reply.h"
 
 static rl_reply_reader *make_reader(void)
@@ -324,7 +326,12 @@ static void a_line_break_in_a_text_adds_no_value_to_a_table(void **state)
 {
 	(void) state;
 	assert_table("*1\r\n*1\r\n$3\r\nx\n*\r\n", "*1\n$x *\n");
+#if HIREDIS_MAJOR > 1 || (HIREDIS_MAJOR == 1 && HIREDIS_MINOR >= 1)
+	/* This parser refuses a line break in a simple string itself. */
+	assert_refused("*1\r\n*1\r\n+x\n:7\r\n");
+#else
 	assert_table("*1\r\n*1\r\n+x\n:7\r\n", "*1\n$x :7\n");
+#endif
 	assert_table("*1\r\n*2\r\n$4\r\n\n\r\n\n\r\n:7\r\n", "*2\n$ \r  \n:7\n");
 }
 
