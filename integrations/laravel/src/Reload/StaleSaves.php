@@ -26,7 +26,7 @@ use WeakMap;
  * UPDATE and not at the model's events, so it also covers quiet saves. A model that Eloquent has announced under the
  * lock costs no query.
  *
- * All running locks share one object, which is among the QueryHooks for as long as any of them runs fenced work.
+ * All running locks share one object, which lives for as long as any of them runs fenced work.
  *
  * @internal
  */
@@ -40,6 +40,9 @@ final class StaleSaves
 
 	/** Enough stack frames to get from a statement to the model that sends it, also through builders of its own. */
 	private const DEPTH = 24;
+
+	/** Set by the first lock's begin(), and removed by the last lock's end(). */
+	private static ?self $active = null;
 
 	private int $lastLock = 0;
 
@@ -71,7 +74,7 @@ final class StaleSaves
 	public static function begin(RunningLock $running, Caller $caller): void
 	{
 		$events = Model::getEventDispatcher();
-		$check = self::active() ?? new self($events instanceof EventFake ? $events->dispatcher : $events);
+		$check = self::$active ??= new self($events instanceof EventFake ? $events->dispatcher : $events);
 		$running->number = ++$check->lastLock;
 		if ($caller->isObserver) {
 			$check->unsynced->addRunning();
@@ -81,8 +84,9 @@ final class StaleSaves
 	public static function end(RunningLock $running): void
 	{
 		$running->number = 0;
-		$check = self::active();
+		$check = self::$active;
 		if ($check !== null && self::innermostLock() === 0) {
+			self::$active = null;
 			unset(QueryHooks::$active[self::class]);
 			WildcardListeners::forget($check->events, self::EVENTS);
 		}
@@ -90,7 +94,7 @@ final class StaleSaves
 
 	public static function markCurrent(mixed $model): void
 	{
-		$check = self::active();
+		$check = self::$active;
 		if ($check !== null && $model instanceof Model) {
 			$check->current[$model] = $check->lastLock;
 		}
@@ -100,7 +104,7 @@ final class StaleSaves
 	public static function noteQueued(array $models): void
 	{
 		foreach ($models as $model) {
-			self::active()?->unsynced->addQueued($model);
+			self::$active?->unsynced->addQueued($model);
 		}
 	}
 
@@ -148,12 +152,6 @@ final class StaleSaves
 		if ($query !== null || OtherStatement::read($db, $sql)->mayWrite()) {
 			$this->writes->addStatement($sql, $query);
 		}
-	}
-
-	private static function active(): ?self
-	{
-		$hook = QueryHooks::$active[self::class] ?? null;
-		return $hook instanceof self ? $hook : null;
 	}
 
 	/** Returns its number, or 0 if no lock runs fenced work. */

@@ -54,6 +54,9 @@ final class Watcher
 	/** The application can unset an owner's variable, which then looks as if Laravel had not assigned it yet. */
 	private const MAX_SKIPS = 30;
 
+	/** The one that is watching. Not the container's, because a job can boot a second application with its own. */
+	private static ?self $active = null;
+
 	/** Serves one job after the other, until Eloquent has another resolver. */
 	private ?WatchedResolver $wrapper = null;
 
@@ -89,6 +92,7 @@ final class Watcher
 		$this->usesLeft = self::FIRST_CHECK;
 		$this->checksLeft = self::MAX_CHECKS;
 		Constraints::$ofJob = null;
+		self::$active = $this;
 		// A model that overrides getConnection() does not ask Eloquent's resolver.
 		QueryHooks::$active[self::class] = $this;
 		$resolver = Model::getConnectionResolver();
@@ -103,14 +107,13 @@ final class Watcher
 	/** Whether something may have been unserialized for this job while nobody was watching. */
 	public static function hasGap(Job $queued): bool
 	{
-		$watcher = self::active();
-		return $watcher === null || isset($watcher->unwatched[$queued]);
+		return self::$active === null || isset(self::$active->unwatched[$queued]);
 	}
 
 	/** Keeps the reload's own restorations out of the records. */
 	public static function ignoring(Closure $reload): void
 	{
-		$watcher = self::active();
+		$watcher = self::$active;
 		if ($watcher === null) {
 			$reload();
 			return;
@@ -136,18 +139,11 @@ final class Watcher
 	/** A wrapper can outlast its watch, because the application may keep it. */
 	private static function noticeConnection(Connection $db): void
 	{
-		$watcher = self::active();
+		$watcher = self::$active;
 		if ($watcher !== null) {
 			$watcher->expectsQuery = true;
 			$watcher->look($db);
 		}
-	}
-
-	/** Not the container's, because a job can boot a second application, which has its own. */
-	private static function active(): ?self
-	{
-		$hook = QueryHooks::$active[self::class] ?? null;
-		return $hook instanceof self ? $hook : null;
 	}
 
 	/** Every job passes here, with or without a lock, so it reads as little of the stack as it can. */
@@ -277,6 +273,7 @@ final class Watcher
 		foreach ($jobs as $queued) {
 			$this->unwatched[$queued] = true;
 		}
+		self::$active = null;
 		unset(QueryHooks::$active[self::class]);
 		$resolver = Model::getConnectionResolver();
 		if ($resolver instanceof WatchedResolver) {
