@@ -11,8 +11,10 @@ use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Once;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+use RedisLock\Laravel\Writes\PdoSwitch;
 use RuntimeException;
 use Throwable;
+use WeakReference;
 
 /** Wherever the package closes a connection, the next code may begin with getPdo(). See also FencedWritesTest. */
 final class ClosedConnectionTest extends DatabaseTestCase
@@ -93,6 +95,27 @@ final class ClosedConnectionTest extends DatabaseTestCase
 		};
 		$round();
 		$this->assertSame($round(), $round());
+	}
+
+	public function testAForgottenConnectionIsFreedWhateverWeHaveLeftOnIt(): void
+	{
+		$references = [];
+		foreach (['unconnected', 'closed'] as $state) {
+			$this->runSynchronously(static function () use ($state, &$references): void {
+				$db = DB::connection();
+				if ($state === 'closed') {
+					DatabaseConnections::close($db);
+				} else {
+					$db->setPdo(static fn () => $db->getReadPdo());
+					PdoSwitch::on($db);
+				}
+				$references[$state] = WeakReference::create($db);
+				// purge() would remove the stand-in.
+				(fn () => $this->connections = [])->call(DB::getFacadeRoot());
+			}, [Fenced::writes('a')]);
+		}
+		gc_collect_cycles();
+		$this->assertSame([], array_keys(array_filter($references, static fn ($one) => $one->get() !== null)));
 	}
 
 	private static function backend(): int
