@@ -14,10 +14,14 @@ final class PrefixIdTest extends TestCase
 {
 	private const PREFIXES = [
 		'payment:', 'shop:payment:', 'payment::', 'v2:Payment_Event:', 'payment-', 'orders/', 'pay_',
+		'Order-', 'Invoice #', 'Invoice ', 'Order: ', 'shop:order-', 'api/v1/orders/', 'Shop_Order_', 'shop.order.',
+		'sync:https://example.com/:',
 	];
 
 	private const COMPLETE = [
 		'payment:7', 'invoice:7:', 'invoice:7::eu', 'backfill-totals', 'evt_aBc_', 'xQzR-', 'day:2027-01-05T10:',
+		'site:https://example.com/', 'https://example.com/', 'site:https://example.com/docs/#', 'site:example.com/',
+		'path:/', 'firm:Acme Inc.', 'user:anna_', 'note:Please call me back.', 'name:Anna ',
 	];
 
 	public function testOnlyTheDuplicateOfAPrefixThrows(): void

@@ -13,12 +13,20 @@ final class IdText
 	/**
 	 * Whether the value after a prefix is missing, as in "payment:" or "payment-event-". An ID with a digit has a
 	 * value, apart from a version such as "v2". Random IDs can end in other separators than a colon, so only words may
-	 * precede those.
+	 * precede those, and no URL.
 	 */
 	public static function isOnlyPrefix(string $id): bool
 	{
 		$id = (string) preg_replace('/\bv\d\b/', 'v', $id);
-		return preg_match('~^(\D*:|([A-Z]?[a-z]++[-_.:/#| ]++)++)$~D', $id) === 1;
+		if (preg_match('/^\D*:$/D', $id) === 1) {
+			return true;
+		}
+		if (preg_match('~^(?!.*://\w)([A-Z]?[a-z]++[-_.:/#| ]++)++$~D', $id) !== 1) {
+			return false;
+		}
+		// A path, a name or a sentence can end in the other separators, which only count if the ID has no second kind.
+		return preg_match('/[-:#|] *+$/D', $id) === 1
+			|| preg_match('/[^a-z]/i', str_replace($id[-1], '', $id)) === 0;
 	}
 
 	public static function quoted(string $id): string
