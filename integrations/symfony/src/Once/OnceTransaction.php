@@ -17,7 +17,7 @@ use RedisLock\Pdo\Table\OnceCallback;
 use RedisLock\Pdo\Table\OnExit;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\UnfinishedException;
-use RedisLock\Symfony\Rejected\RejectedValues;
+use RedisLock\Symfony\Flush\FlushGuard;
 use RedisLock\Symfony\Reload\DiscardedEntities;
 use RedisLock\Symfony\Reload\Unflushed;
 use RedisLock\Symfony\Support\Connections;
@@ -36,7 +36,7 @@ final class OnceTransaction
 		. 'For work that needs no lock, use RedisLock\Symfony\Once::run(). '
 		. 'If a test creates the MessageLock itself, pass doctrine: $managerRegistry.';
 
-	private readonly RejectedValues $rejected;
+	private readonly FlushGuard $guard;
 
 	public function __construct(
 		private readonly Databases $databases,
@@ -45,9 +45,9 @@ final class OnceTransaction
 		private readonly ?LoggerInterface $logger = null,
 		private readonly ?UnsavedChanges $unsaved = null,
 		private readonly bool $isDevelopment = true,
-		?RejectedValues $rejected = null,
+		?FlushGuard $guard = null,
 	) {
-		$this->rejected = $rejected ?? new RejectedValues($databases);
+		$this->guard = $guard ?? new FlushGuard($databases);
 	}
 
 	/** @param Claim|null $own for a handler that is called without the bus */
@@ -65,6 +65,7 @@ final class OnceTransaction
 		$claim = $given ?? array_reverse(Scope::claimsOn($name))[0] ?? null;
 		$row = new IdRow($id, $claim?->fence, $prefix);
 		$db = $this->databases->primary($name);
+		$this->guard->refuseInvalidForm($this->databases->managersOf($db));
 		// Connect before reading the level, because without auto-commit, connecting begins a transaction.
 		$wasOpen = Databases::pdo($db, $name)->inTransaction();
 		$call = new OnceCall($id, $name, array_filter([$claim]), $this->databases, $this->logger, $this->isDevelopment);
@@ -108,7 +109,6 @@ final class OnceTransaction
 		$caches = new Caches($this->databases, $db);
 		$listeners = $fence->listeners ??= new TransactionListeners();
 		$work = function () use ($db, $call, $caches, $listeners, $callback): void {
-			$this->rejected->judgeForms();
 			$call->beforeCallback($db, $listeners);
 			$caches->withoutStoringResults(
 				static fn (): mixed => OnceCallback::refuseGenerator(DiscardedEntities::guard($callback)),
@@ -174,8 +174,7 @@ final class OnceTransaction
 
 	private function flush(Connection $db): void
 	{
-		// The ID is a write too, and must not stand for work of which a part was left out.
-		$this->rejected->flush($this->databases->managersOf($db), hasWritten: true);
+		$this->guard->flush($this->databases->managersOf($db));
 	}
 
 	private function undo(Connection $db, OnceCall $call, int $level): void

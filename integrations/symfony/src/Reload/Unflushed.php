@@ -25,14 +25,15 @@ final class Unflushed
 	/**
 	 * @param iterable<EntityManagerInterface> $managers
 	 * @param bool $onlyCertain leaves out the fields of a class with a postLoad listener, which may have decoded them
+	 * @param bool $ifPersisted includes what explicit change tracking only saves after persist()
 	 * @return array<string, string> a description of each change, under a key for its object and field. It has no
 	 *         values or IDs, which may be secret
 	 */
-	public static function in(iterable $managers, bool $onlyCertain = false): array
+	public static function in(iterable $managers, bool $onlyCertain = false, bool $ifPersisted = false): array
 	{
-		$fieldsOf = static function (EntityManagerInterface $manager, object $entity) use ($onlyCertain): array {
+		$fieldsOf = static function (EntityManagerInterface $manager, object $entity) use ($onlyCertain, $ifPersisted) {
 			$isDoubtful = $onlyCertain && self::hasLoadListener($manager, $manager->getClassMetadata($entity::class));
-			return $isDoubtful ? [] : self::fieldsOf($manager, $entity);
+			return $isDoubtful ? [] : self::fieldsOf($manager, $entity, $ifPersisted);
 		};
 		return self::describe($managers, $fieldsOf);
 	}
@@ -168,6 +169,12 @@ final class Unflushed
 			}
 			foreach (array_keys($unit->getScheduledCollectionDeletions()) as $id) {
 				$changes["cleared $id"] = 'a cleared collection';
+			}
+			// A flush that a listener has stopped has already copied these changes into the original data.
+			foreach ($unit->getScheduledEntityUpdates() as $id => $entity) {
+				foreach (array_keys($unit->getEntityChangeSet($entity)) as $field) {
+					$changes["$id $field"] = $manager->getClassMetadata($entity::class)->name . "::\$$field";
+				}
 			}
 			foreach ($unit->getIdentityMap() as $root => $entities) {
 				foreach ($manager->getClassMetadata($root)->isReadOnly ? [] : $entities as $entity) {

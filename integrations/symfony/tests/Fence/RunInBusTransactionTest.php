@@ -48,6 +48,14 @@ final class RunInBusTransactionTest extends FenceTestCase
 		$this->assertSame([[8, 0], false], [$this->app->counters(), $this->isHeld()]);
 	}
 
+	public function testTheBusFlushesWhatACallbackHasLeft(): void
+	{
+		$this->app = $this->shop('sqlite', self::SETTINGS);
+		$add = fn () => $this->app->entities->find(Counter::class, 1)->n++;
+		$this->app->dispatch(new Work(fn () => $this->app->service('fenced')->run('a', $add, flush: false)));
+		$this->assertSame([[1, 0], false], [$this->app->counters(), $this->isHeld()]);
+	}
+
 	public function testALockThatIsLostWithoutARivalStillPassesToTheNextCall(): void
 	{
 		$this->app = $this->shop('sqlite', self::SETTINGS);

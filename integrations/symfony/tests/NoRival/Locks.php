@@ -13,7 +13,7 @@ interface Locks
 	/** Runs a handler's work under the lock of its message. */
 	public function handle(string $name, ?MessageLock $lock, Closure $work): void;
 
-	/** @param Closure(): bool $work returns false after an invalid form, whose values must not be saved */
+	/** The work flushes by itself. */
 	public function run(string $name, Closure $work): void;
 
 	public function once(string $id, Closure $work): bool;

@@ -30,7 +30,7 @@ final class OurLocks implements Locks
 
 	public function run(string $name, Closure $work): void
 	{
-		$this->fenced->run($name, fn (MessageLock $lock) => $this->handle($name, $lock, $work));
+		$this->fenced->run($name, fn (MessageLock $lock) => $this->handle($name, $lock, $work), flush: false);
 	}
 
 	public function once(string $id, Closure $work): bool

@@ -73,9 +73,11 @@ final class Steps
 	public function runUnder(string $lock, array $steps): void
 	{
 		try {
-			$this->locks->run($lock, function () use ($steps): bool {
+			$this->locks->run($lock, function () use ($steps): void {
 				$this->within('run', $steps);
-				return !$this->hasInvalidForm;
+				if (!$this->hasInvalidForm) {
+					$this->flush();
+				}
 			});
 		} finally {
 			$this->hasInvalidForm = false;

@@ -12,7 +12,7 @@ use Symfony\Component\Lock\Exception\LockConflictedException;
 use Symfony\Component\Lock\LockFactory;
 use Symfony\Component\Lock\Store\RedisStore;
 
-/** The control: Symfony's RedisStore, Doctrine's flush, and a table of the application for the work that is done. */
+/** The control: Symfony's RedisStore, and a table of the application for the work that is done. */
 final class SymfonyLocks implements Locks
 {
 	private readonly Client $redis;
@@ -39,11 +39,7 @@ final class SymfonyLocks implements Locks
 
 	public function run(string $name, Closure $work): void
 	{
-		$this->handle($name, null, function () use ($work): void {
-			if ($work()) {
-				$this->entities->flush();
-			}
-		});
+		$this->handle($name, null, $work);
 	}
 
 	public function once(string $id, Closure $work): bool

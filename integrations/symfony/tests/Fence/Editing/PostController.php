@@ -23,7 +23,7 @@ final class PostController extends AbstractController
 			}
 			return $this->render('post/edit.html.twig', ['form' => $form]);
 		};
-		return $request->isMethodSafe() ? $edit() : $fenced->run("post:$post->id", $edit);
+		return $request->isMethodSafe() ? $edit() : $fenced->run("post:$post->id", $edit, flush: false);
 	}
 
 	/** The tests have no Twig. */

@@ -1,0 +1,41 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Flush;
+
+use Psr\Log\LoggerInterface;
+use RedisLock\Common\Support\Printable;
+use RedisLock\Symfony\Writes\Databases;
+use Throwable;
+
+/**
+ * Logs the changes that work leaves unflushed when its lock ends. That is only a notice, because a forgotten flush
+ * looks the same as a cancelled form.
+ *
+ * @internal
+ */
+final class UnflushedNotice
+{
+	public function __construct(private readonly Databases $databases, private readonly LoggerInterface $logger)
+	{
+	}
+
+	/** @param Changes $before those from before the work */
+	public function log(Changes $before, string $lock): void
+	{
+		try {
+			$changes = implode(', ', array_unique($before->since($this->databases->fencedManagers())));
+		} catch (Throwable) {
+			// The work has succeeded, and an exception would make its caller repeat it.
+			return;
+		}
+		if ($changes !== '') {
+			$this->logger->notice(
+				'The work under the lock "{lock}" has left these changes unflushed, and a later flush would save them '
+					. 'without the lock: {changes}.',
+				Printable::context(['lock' => $lock, 'changes' => $changes]),
+			);
+		}
+	}
+}
