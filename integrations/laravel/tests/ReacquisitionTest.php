@@ -54,7 +54,7 @@ final class ReacquisitionTest extends RunTestCase
 		$this->post('/pay')->assertOk()->assertContent('3');
 		$this->assertFalse($this->store()->client()->inspect(self::NAME)['held']);
 		$log = (string) file_get_contents($this->environment()['TEST_LOG']);
-		$this->assertSame(3, substr_count($log, 'was lost, but nobody else had taken it'));
+		$this->assertSame(3, substr_count($log, 'was lost, and Redis has no record of another holder'));
 	}
 
 	public function testTheFencingTokenAndTheMinimumHoldStayThoseOfTheFirstAcquisition(): void

@@ -16,6 +16,7 @@ use RedisLock\Common\Support\Printable;
 use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Support\Environment;
+use RedisLock\Laravel\Support\Mock;
 
 /**
  * Finds the cache stores whose driver is "redislock".
@@ -83,8 +84,17 @@ final class LockStores
 		$cache = $this->app->make(Factory::class);
 		// Each job passes here. Keys with a dot are slow, and so is the manager's own look-up of its default.
 		$name ??= ($config->get('redislock')['store'] ?? null) ?: null;
-		$name ??= $cache::class === CacheManager::class ? $config->get('cache')['default'] ?? null : null;
-		$store = $cache->store($name)->getStore();
+		$settings = (array) $config->get('cache');
+		$default = $settings['default'] ?? null;
+		$name ??= $cache::class === CacheManager::class ? $default : null;
+		if ($name !== null && $name !== $default && $cache instanceof CacheManager && !Mock::is($cache)) {
+			return $this->app->make(SecondaryStores::class)->find($cache, $name, $settings, $this->forLocks(...));
+		}
+		return $this->forLocks($cache->store($name)->getStore());
+	}
+
+	private function forLocks(CacheStore $store): CacheStore
+	{
 		// With fence_by_prefix, Once::run() has stored its IDs under a shorter prefix than our store would use.
 		if ($store::class !== RedisStore::class || Settings::isOn('fence_by_prefix')) {
 			return $store;

@@ -13,6 +13,7 @@ use Illuminate\Contracts\Redis\Factory;
 use RedisLock\Client;
 use RedisLock\Common\Retry\Retry;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
+use RedisLock\Laravel\Config\ConfiguredPrefixes;
 use RedisLock\Laravel\Config\Extension;
 use RedisLock\Laravel\Config\LockConnection;
 use RedisLock\Laravel\Config\Settings;
@@ -55,6 +56,10 @@ final class Store extends RedisStore
 
 	private bool $renewsTasks;
 
+	private ConfiguredPrefixes $configured;
+
+	private bool $mayHaveTenant = true;
+
 	/** @param array<string, mixed> $config one of cache.stores in config/cache.php */
 	public function __construct(Application $app, Factory $redis, #[\SensitiveParameter] array $config)
 	{
@@ -72,6 +77,7 @@ final class Store extends RedisStore
 		$this->confirmRelease = Settings::confirmRelease($confirms ?? true);
 		$this->inFailover = in_array('failover', array_column((array) $settings->get('cache.stores'), 'driver'), true);
 		$this->renewsTasks = TaskLease::isOn();
+		$this->configured = $app->make(ConfiguredPrefixes::class);
 	}
 
 	/**
@@ -217,6 +223,22 @@ final class Store extends RedisStore
 	public function lockPrefix(): string
 	{
 		return $this->locks->prefix($this->getPrefix());
+	}
+
+	/** @internal The prefix, if the application has switched to it. Null: its holders are rivals of all others. */
+	public function tenant(): ?string
+	{
+		$prefix = $this->lockPrefix();
+		$isTenants = $this->mayHaveTenant && !$this->configured->has($prefix, $this->locks->name ?: 'default');
+		return $isTenants ? $prefix : null;
+	}
+
+	/** @internal A copy with the same locks, whose prefix names no tenant. */
+	public function withoutTenant(): self
+	{
+		$copy = clone $this;
+		$copy->mayHaveTenant = false;
+		return $copy;
 	}
 
 	/** @return array<string, string> what tells the command-line tool where the locks are. It holds the password. */

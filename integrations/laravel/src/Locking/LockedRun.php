@@ -83,14 +83,13 @@ final class LockedRun
 		Checkpoints::reach();
 		[$lock, $this->store] = $this->plan->lockAndStore(new LockStores(app()), $label);
 		$this->lock = $lock;
-		$tenant = $this->store?->lockPrefix();
 		$this->running = new RunningLock(
 			$terms->name,
 			$lock,
 			$terms->limit,
 			$work->holder(),
-			Settings::isOn('fence_by_prefix', $settings) ? $tenant : null,
-			$tenant,
+			Settings::isOn('fence_by_prefix', $settings) ? $this->store?->lockPrefix() : null,
+			$this->store?->tenant(),
 			$terms->fencesByDefault(),
 		);
 		$this->guarded = $lock instanceof LocalFence ? null : new GuardedRun($lock, $this->running, $work, $worker);
@@ -245,7 +244,7 @@ final class LockedRun
 			? $this->store->locate("$name:semaphore", false)
 			: [$this->store->client(), $name];
 		$report = static fn () => Reporter::warn(Printable::text(
-			"The lock \"$name\" was lost, but nobody else had taken it. The $kind has acquired it again",
+			"The lock \"$name\" was lost, and Redis has no record of another holder. The $kind has acquired it again",
 		));
 		$renewFor = $this->plan->renewal();
 		$reacquisition = new Reacquisition($this->lock, $client, $key, $renewFor, $report, $isSemaphore);

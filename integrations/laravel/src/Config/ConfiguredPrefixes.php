@@ -1,0 +1,51 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Config;
+
+use Illuminate\Contracts\Config\Repository;
+use InvalidArgumentException;
+
+/**
+ * The key prefixes that the application had before its own code ran. They follow APP_NAME and Laravel's version, so
+ * they say nothing about whose data a job changes, and name no tenant.
+ *
+ * @internal
+ */
+final class ConfiguredPrefixes
+{
+	/** @var array<string, mixed> config/cache.php */
+	private readonly array $cache;
+
+	/** @var array<string, mixed> database.redis */
+	private readonly array $redis;
+
+	/** @var array<string, list<string>> the whole prefixes of locks, by Redis connection */
+	private array $prefixes = [];
+
+	public function __construct(Repository $config)
+	{
+		$this->cache = (array) $config->get('cache');
+		$this->redis = (array) $config->get('database.redis');
+	}
+
+	/** @param string $lockPrefix the prefix of that Redis connection, followed by that of a cache store */
+	public function has(string $lockPrefix, string $connection): bool
+	{
+		return in_array($lockPrefix, $this->prefixes[$connection] ??= $this->on($connection), true);
+	}
+
+	/** @return list<string> */
+	private function on(string $connection): array
+	{
+		try {
+			$start = ConnectionSettings::of($this->redis, $connection)->prefix();
+		} catch (InvalidArgumentException) {
+			// A provider has added this connection, which then inherits the prefix of all connections.
+			$start = $this->redis['options']['prefix'] ?? '';
+		}
+		$ends = [$this->cache['prefix'] ?? '', ...array_column((array) ($this->cache['stores'] ?? []), 'prefix')];
+		return array_map(static fn (mixed $end): string => $start . $end, $ends);
+	}
+}
