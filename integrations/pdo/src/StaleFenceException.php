@@ -54,7 +54,8 @@ final class StaleFenceException extends RuntimeException
 				. 'or the database failed over';
 		}
 		if ($this->largest - max($this->fence, time() * 1_000_000) <= self::CLOCK_TOLERANCE) {
-			return '. Another worker has probably taken over the lock';
+			return '. Another worker has probably taken over the lock. Or a deployment with another key prefix shares '
+				. 'this fence table: see docs/fenced-writes.md#tenants-that-share-a-database for fence_by_prefix';
 		}
 		return sprintf(
 			". The recorded token lies in the future (%s UTC), probably because the Redis server's clock was once "

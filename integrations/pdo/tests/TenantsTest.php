@@ -81,6 +81,27 @@ final class TenantsTest extends TestCase
 	}
 
 	#[DataProviderExternal(Server::class, 'all')]
+	public function testALocksNameCannotImitateATenantsRow(string $driver): void
+	{
+		$server = Server::fresh($driver);
+		$job = new Job($server->connect(), 5, 'a:');
+		$job->run(self::WRITE);
+		(new Job($server->connect(), 6, 'b:'))->run(self::WRITE);
+		$pdo = $server->connect();
+		$guard = new FenceGuard($pdo);
+		$table = new FenceTable($pdo, FenceGuard::DEFAULT_TABLE, '');
+		foreach ([TenantTag::NONE, $job->claim->tag] as $tag) {
+			$name = TenantTag::rowsOf('a') . $tag;
+			$guard->claim($name, 7);
+			$table->claim([new Claim($name, 8)], thenBegin: false);
+			$table->claim([new Claim($name, 9, tenant: 'b:')], thenBegin: false);
+		}
+		$this->assertTrue($this->write($job, 0));
+		$this->expectExceptionObject(new StaleFenceException($name, 8, 9));
+		$guard->claim($name, 8);
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
 	public function testACleanUpLetsNoStaleTenantBackIn(string $driver): void
 	{
 		$server = Server::fresh($driver);

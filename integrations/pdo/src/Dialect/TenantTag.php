@@ -19,6 +19,9 @@ final class TenantTag
 	/** Stands for a holder without a tag. */
 	public const NONE = 0;
 
+	/** Begins the key of each tenant's row. */
+	public const ROW_PREFIX = '}:redislock:tenant:';
+
 	private const VOID = (1 << 16) - 1;
 
 	private const MASK = (1 << 40) - 1;
@@ -48,7 +51,7 @@ final class TenantTag
 	/** The key of the row that keeps a tenant's token once the lock's row has another tenant's, without the tag. */
 	public static function rowsOf(string $resource): string
 	{
-		return '}:redislock:tenant:' . hash('sha256', $resource) . ':';
+		return self::ROW_PREFIX . hash('sha256', $resource) . ':';
 	}
 
 	/** @return list<string> the rows that decide about a holder meanwhile. The floor stands for deleted ones */

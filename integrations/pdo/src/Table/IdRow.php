@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Table;
 
 use PDOException;
+use RedisLock\Pdo\Dialect\TenantTag;
 use ValueError;
 
 /**
@@ -47,13 +48,14 @@ final class IdRow
 	}
 
 	/**
-	 * Returns a key for a lock's row that cannot collide with the key of an ID. This is needed because Symfony and
-	 * FenceGuard accept names that the extension refuses.
+	 * Returns a key for a lock's row that cannot collide with the row of an ID or a tenant. This is needed because
+	 * Symfony and FenceGuard accept names that the extension refuses.
 	 */
 	public static function avoid(string $resource): string
 	{
 		$isOfId = str_starts_with($resource, self::PREFIX) && strlen($resource) === strlen(self::PREFIX) + 64;
-		return $isOfId ? 'sha256:' . hash('sha256', $resource) : $resource;
+		$isOfTenant = str_starts_with($resource, TenantTag::ROW_PREFIX);
+		return $isOfId || $isOfTenant ? 'sha256:' . hash('sha256', $resource) : $resource;
 	}
 
 	/** Records the ID in the open transaction. Returns false if it was already recorded. */

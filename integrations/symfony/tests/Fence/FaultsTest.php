@@ -74,7 +74,7 @@ final class FaultsTest extends TestCase
 		$sweep = new Sweep($database = new CounterDatabase($kind), self::program());
 		foreach (['fenceWrites', 'fenceWrites transaction'] as $done => $form) {
 			$this->assertMatchesRegularExpression(
-				'/^done\nfailed: Fence \d+ is stale for "counter": .* token \d+, .* taken over the lock\ndone\n$/',
+				'/^done\nfailed: Fence \d+ is stale for "counter": .* token \d+, .* taken over the lock.*\ndone\n$/',
 				$sweep->overtakeBeforeTheWrite($form),
 			);
 			$this->assertSame([$done + 1, 0], [$database->committed(), $database->lost()]);
