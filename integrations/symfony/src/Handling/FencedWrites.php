@@ -9,13 +9,13 @@ use Doctrine\DBAL\Exception\TableNotFoundException;
 use Doctrine\ORM\UnitOfWork;
 use PDO;
 use RedisLock\Client;
-use RedisLock\Internal;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Table\Claim;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\SuccessorCheck;
 use RedisLock\Symfony\Config\IgnoredLockException;
 use RedisLock\Symfony\Config\Prefix;
+use RedisLock\Symfony\Config\Tenants;
 use RedisLock\Symfony\Messenger\SkipEntityReloadStamp;
 use RedisLock\Symfony\Once\OnceTransaction;
 use RedisLock\Symfony\Reload\OutdatedEntities;
@@ -62,6 +62,9 @@ final class FencedWrites
 
 	private readonly Reloader $reloader;
 
+	/** Null if the key prefix comes from the configuration, which names no tenant. */
+	private ?Tenants $tenants = null;
+
 	/** @param iterable<HandlersLocatorInterface> $locators of all buses */
 	public function __construct(
 		private readonly Databases $databases,
@@ -75,9 +78,14 @@ final class FencedWrites
 		$this->reloader = new Reloader($databases, $connections, $sessionUser);
 	}
 
+	public function setTenants(Tenants $tenants): void
+	{
+		$this->tenants = $tenants;
+	}
+
 	public function claim(HeldLock $held): Claim
 	{
-		$tenant = $held->client instanceof Client ? Internal::settings($held->client)['prefix'] : null;
+		$tenant = $held->client instanceof Client ? $this->tenants?->of($held->client) : null;
 		return new Claim($held->lock->name, $held->fence, $this->prefix->get(), $tenant);
 	}
 

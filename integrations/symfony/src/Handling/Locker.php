@@ -163,7 +163,7 @@ final class Locker
 		$checked = $this->checkpoints->automatic && $required->renewFor > 0.0;
 		$lock = new MessageLock($required->name, $fence, $mutex, $renewal, $checked);
 		$report = fn () => $this->logger?->warning(
-			'Lock "{lock}" was lost, but nobody else had taken it. Its holder has acquired it again.',
+			'Lock "{lock}" was lost, and Redis has no record of another holder. Its holder has acquired it again.',
 			['lock' => Printable::text($required->name)],
 		);
 		$reacquisition = new Reacquisition($mutex, $client, $name, max($required->renewFor, $required->ttl), $report);
