@@ -24,8 +24,7 @@ final class TenantsPass implements CompilerPassInterface
 {
 	public function process(ContainerBuilder $container): void
 	{
-		$client = $container->findDefinition(Client::class);
-		if ($container->hasDefinition(FencedWrites::class) && self::choosesPrefix($client)) {
+		if ($container->has(FencedWrites::class) && self::choosesPrefix($container->findDefinition(Client::class))) {
 			$tenants = new Definition(Tenants::class, [new Reference(Settings::class)]);
 			$container->getDefinition(FencedWrites::class)->addMethodCall('setTenants', [$tenants]);
 		}
