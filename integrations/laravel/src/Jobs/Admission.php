@@ -78,7 +78,7 @@ final class Admission
 	public function acquire(Closure $acquire, float $wait): bool
 	{
 		$fence = null;
-		if ($wait > 0 && $this->mayHaveOldModels()) {
+		if ($wait > 0 && $this->mayHaveQueuedModels()) {
 			// Only a first try without a wait tells whether another holder came in between.
 			$fence = $acquire(0.0);
 			$this->hasWaited = $fence === null;
@@ -131,14 +131,13 @@ final class Admission
 		$this->redelivery?->recordEnd();
 	}
 
-	/** Not a job from the sync queue, which runs with a warning if its models cannot be reloaded, even after a wait. */
-	private function mayHaveOldModels(): bool
+	/** Not a synchronous job: it runs with a warning if its models cannot be reloaded, whether it has waited or not. */
+	private function mayHaveQueuedModels(): bool
 	{
 		$queued = $this->job->job ?? null;
 		// The FakeJob of Laravel 11 lacks the contract.
 		$isQueued = $queued instanceof JobContract && MockedJob::filter($queued) && !$queued instanceof SyncJob;
-		return $queued === null || SkippedMiddleware::isStandIn($queued)
-			|| ($isQueued && Restorations::of($queued)->all !== []);
+		return $queued === null || ($isQueued && Restorations::of($queued)->all !== []);
 	}
 
 	/** @return 'requeued'|'deleted' */

@@ -12,7 +12,6 @@ use Illuminate\Support\Facades\Config;
 use Illuminate\Support\Facades\Log;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Checkpoint\WorkerProcess;
-use RedisLock\Laravel\Locking\Busy;
 use RedisLock\Laravel\Locking\FollowUps;
 use RedisLock\Laravel\Locking\LockedRun;
 use RedisLock\Laravel\Locking\Terms;
@@ -24,9 +23,7 @@ use RedisLock\Laravel\Queue\JobLabel;
 use RedisLock\Laravel\Queue\JobRun;
 use RedisLock\Laravel\Queue\MockedJob;
 use RedisLock\Laravel\Queue\WorkerTimeout;
-use RedisLock\Laravel\Reload\CallersModels;
 use RedisLock\Laravel\Reload\MissingModel;
-use RedisLock\Laravel\Reload\OriginHistory;
 use RedisLock\Laravel\Reload\QueuedModels;
 use RedisLock\Laravel\Reload\UnreachableOrigin;
 use RedisLock\Laravel\Requeueing\Contention;
@@ -75,10 +72,7 @@ final class Delivery
 			if (!$this->acquire($run, $admission, $entry) || $admission->settleIfDone() !== null) {
 				return null;
 			}
-			$models = $admission->hasWaited && $this->isFromCaller()
-				? new CallersModels($this->job, app(OriginHistory::class)->asOfNow())
-				: null;
-			$result = $run->fence(fn (): mixed => $this->prepareJob($run, $admission, $models) ?? $next($this->job));
+			$result = $run->fence(fn (): mixed => $this->prepareJob($run, $admission) ?? $next($this->job));
 			if ($result instanceof MissingModel || $result instanceof UnreachableOrigin) {
 				$admission->settleWithoutReload($result);
 				return null;
@@ -94,16 +88,9 @@ final class Delivery
 	}
 
 	/** Returns null if the job can start. The reload comes first, because its claim proves that the table is there. */
-	private function prepareJob(
-		LockedRun $run,
-		Admission $admission,
-		?CallersModels $models,
-	): MissingModel|UnreachableOrigin|null {
+	private function prepareJob(LockedRun $run, Admission $admission): MissingModel|UnreachableOrigin|null
+	{
 		try {
-			$outdated = $models?->reload();
-			if ($outdated !== null) {
-				throw Busy::ofOutdatedModel($this->terms, $outdated);
-			}
 			$obstacle = QueuedModels::reload($this->job, $this->caller->job, $admission->hasWaited);
 		} catch (QueryException $problem) {
 			throw $problem->getPrevious() instanceof CannotFenceException ? $problem->getPrevious() : $problem;
@@ -175,17 +162,6 @@ final class Delivery
 		return FollowUps::applyTo($this->terms)
 			&& ($this->job->connection ?? null) !== 'sync' && !SkippedMiddleware::isStandIn($this->queued)
 			&& (!$this->terms->dropsIfHeld || $run->isHeldByRoute());
-	}
-
-	/** Whether the job has its caller's own models, because no queue has restored it. */
-	private function isFromCaller(): bool
-	{
-		if ($this->queued !== null) {
-			return SkippedMiddleware::isStandIn($this->queued);
-		}
-		// A queue handler of the application's may not name its job.
-		$class = $this->caller->job?->payload()['data']['commandName'] ?? null;
-		return $this->caller->job === null || (is_string($class) && !$this->job instanceof $class);
 	}
 
 	private function hasGivenUp(): bool

@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Locking;
 
 use Exception;
-use Illuminate\Database\Eloquent\Model;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\LiveLocks;
 use RedisLock\NotAcquiredException;
@@ -29,16 +28,6 @@ final class Busy
 		return self::exception($terms, self::outcomeOfCallback());
 	}
 
-	public static function ofOutdatedModel(Terms $terms, Model $model): Exception
-	{
-		return self::create(sprintf(
-			'The job has waited for the lock "%s", and has not run, because its %s differs from the database and '
-				. 'cannot be reloaded safely. Pass the ID to the job, and load the model in handle().',
-			Printable::text($terms->name),
-			$model::class,
-		));
-	}
-
 	/** Whether the exception stands for a held lock. Without the extension, only a callback's message tells. */
 	public static function is(Throwable $problem): bool
 	{
@@ -56,8 +45,10 @@ final class Busy
 
 	private static function exception(Terms $terms, string $outcome): Exception
 	{
+		// Tests and local development may have neither the extension nor the polyfill.
+		$class = class_exists(NotAcquiredException::class) ? NotAcquiredException::class : RuntimeException::class;
 		$isOurs = $terms->limit === null && app(LiveLocks::class)->holds($terms->name);
-		return self::create(sprintf(
+		return new $class(sprintf(
 			'The lock "%s" is held by %s. %s. Catch this exception, or use waitFor() to wait for a holder in another '
 				. 'process.%s',
 			Printable::text($terms->name),
@@ -65,12 +56,5 @@ final class Busy
 			$outcome,
 			$isOurs ? ' Locks are not re-entrant, so waiting cannot help if the caller is the holder.' : '',
 		));
-	}
-
-	private static function create(string $message): Exception
-	{
-		// Tests and local development may have neither the extension nor the polyfill.
-		$class = class_exists(NotAcquiredException::class) ? NotAcquiredException::class : RuntimeException::class;
-		return new $class($message);
 	}
 }

@@ -173,7 +173,7 @@ final class Batches
 	 * @param non-empty-list<Model> $models of one table
 	 * @return Builder<Model>
 	 */
-	public static function queryFor(array $models): Builder
+	private static function queryFor(array $models): Builder
 	{
 		if (count(RowKey::values($models[0])) < 2) {
 			return $models[0]->newQueryForRestoration(array_map(static fn ($one) => $one->getQueueableId(), $models));
