@@ -62,6 +62,32 @@ final class StoredValuesTest extends RunTestCase
 		}
 	}
 
+	#[TestWith(['pgsql', 'varchar(5)', 'abc     '])]
+	#[TestWith(['pgsql', 'varchar(5)', 'äöü     '])]
+	#[TestWith(['pgsql', 'char(5)', 'abc     '])]
+	#[TestWith(['mysql', 'varchar(5)', '123     '])]
+	#[TestWith(['mysql', 'varchar(5)', 'äöüäöüäöü', false])]
+	#[TestWith(['mysql', 'char(5)', 'abc  def', false])]
+	#[TestWith(['mysql', 'varbinary(5)', 'äöüäöü', false])]
+	#[TestWith(['mysql', 'binary(5)', 'abc'])]
+	#[TestWith(['mysql', 'tinytext', 'abä', false, 100])]
+	public function testATextThatItsColumnPadsOrCutsIsNoChange(
+		string $kind,
+		string $type,
+		string $text,
+		bool $isStrict = true,
+		int $times = 1,
+	): void {
+		$this->createSamples($kind, ['strict' => $isStrict, 'charset' => $kind === 'mysql' ? 'utf8mb4' : 'utf8']);
+		DB::statement("ALTER TABLE specimens ADD title $type");
+		$save = static fn (Model $one) => self::fenced(static fn () => $one->update(['title' => 'new']));
+		$this->assertTrue($save(Specimen::create(['title' => str_repeat($text, $times)])));
+
+		$stale = Specimen::create(['title' => str_repeat($text, $times)]);
+		DB::table('specimens')->update(['title' => mb_substr($text, 0, 2)]);
+		$this->assertThrows(static fn () => $save($stale), LogicException::class, '"title" has changed');
+	}
+
 	#[TestWith(['decimal:2'])]
 	#[TestWith(['integer'])]
 	public function testACastDoesNotRoundARivalsChangeAway(string $cast): void
@@ -116,9 +142,9 @@ final class StoredValuesTest extends RunTestCase
 		$this->assertSame(['a', 'b'], array_keys(JsonText::keys('{"b": {"c": 1}, "a": 2}')));
 	}
 
-	private function createSamples(string $kind): void
+	private function createSamples(string $kind, array $settings = []): void
 	{
-		$this->useDatabase($kind);
+		$this->useDatabase($kind, $settings);
 		Schema::create('specimens', static function (Blueprint $table): void {
 			$table->id();
 			$table->double('real')->nullable();

@@ -28,6 +28,11 @@ final class Conversions
 
 	private const PADDED = '/^(character|b?p?char)\b/';
 
+	private const WITH_LENGTH = '/^(?:character(?: varying)?|n?(?:var)?char|(?:var)?(binary))\((\d+)\)$/';
+
+	/** The lengths of MySQL's types that a text can exceed within a usual packet. */
+	private const BYTES = ['tinytext' => 255, 'tinyblob' => 255, 'text' => 65_535, 'blob' => 65_535];
+
 	/** @var array<string, array<string, string>> the types of the columns, by their table */
 	private array $types = [];
 
@@ -39,12 +44,19 @@ final class Conversions
 		if ($stored === $known) {
 			return true;
 		}
+		$driver = $model->getConnection()->getDriverName();
+		if ($driver !== 'sqlite' && str_starts_with($known, rtrim($stored, ' '))) {
+			$known = self::cut($known, $this->typeOf($model, $column), $driver);
+			if ($stored === $known) {
+				return true;
+			}
+		}
 		// Only ask for the type if any column could have done that.
 		if (!self::mayBeConverted($stored, $known)) {
 			return false;
 		}
 		$type = $this->typeOf($model, $column);
-		if ($model->getConnection()->getDriverName() === 'sqlite') {
+		if ($driver === 'sqlite') {
 			// SQLite only turns text into numbers, and never rounds them to a scale.
 			return !self::hasCollation($type) && is_numeric($stored) && is_numeric($known)
 				&& self::isSameNumber(is_int($stored + $known) ? 'integer' : 'double', $stored, $known);
@@ -92,6 +104,16 @@ final class Conversions
 		$read = static fn (): array => $model->getConnection()->getSchemaBuilder()->getColumns($model->getTable());
 		$this->types[RowKey::kindOf($model)] ??= array_column(rescue($read, [], report: false), 'type', 'name');
 		return strtolower($this->types[RowKey::kindOf($model)][$column] ?? '');
+	}
+
+	/** A column drops the spaces beyond its length. Outside MySQL's strict mode, it drops any text there. */
+	private static function cut(string $text, string $type, string $driver): string
+	{
+		if (preg_match(self::WITH_LENGTH, $type, $match) === 1) {
+			return mb_substr($text, 0, (int) $match[2], $match[1] === '' ? 'UTF-8' : '8bit');
+		}
+		$bytes = $driver === 'pgsql' ? null : self::BYTES[$type] ?? null;
+		return $bytes === null ? $text : mb_strcut($text, 0, $bytes, str_ends_with($type, 'text') ? 'UTF-8' : '8bit');
 	}
 
 	private static function hasCollation(string $type): bool
