@@ -9,7 +9,9 @@ use App\Models\Counter;
 use Closure;
 use DomainException;
 use Illuminate\Container\Container;
+use Illuminate\Contracts\Queue\ShouldBeUnique;
 use Illuminate\Support\Facades\Bus;
+use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\NotAcquiredException;
@@ -68,6 +70,22 @@ final class FollowUpsTest extends RunTestCase
 		$this->assertCounters(1, 0);
 	}
 
+	#[TestWith([1])]
+	#[TestWith([5])]
+	public function testAFollowUpThatThrowsFailsOnceAndFreesItsUniqueLock(int $tries): void
+	{
+		$failed = fn () => $this->order[] = 'failed';
+		$work = static fn () => throw new DomainException();
+		$job = new RetriedFollowUp($work, [new Fenced('counter:1')], null, $failed);
+		$job->tries = $tries;
+		$queue = static function () use ($job): void {
+			dispatch(clone $job);
+		};
+		$this->assertThrows(static fn () => self::fenced($queue), DomainException::class);
+		$this->assertThrows(static fn () => self::fenced($queue), DomainException::class);
+		$this->assertSame(['failed', 'failed'], $this->order);
+	}
+
 	public function testAJobFromACopyOfTheContainerIsNotLost(): void
 	{
 		self::fenced(function (): void {
@@ -92,4 +110,9 @@ final class FollowUpsTest extends RunTestCase
 	{
 		return new ScriptedJob($work, [new Fenced('counter:1')]);
 	}
+}
+
+final class RetriedFollowUp extends ScriptedJob implements ShouldBeUnique
+{
+	public int $tries = 1;
 }

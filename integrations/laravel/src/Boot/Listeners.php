@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Boot;
 
 use Closure;
+use Illuminate\Bus\DatabaseBatchRepository;
 use Illuminate\Console\Events\CommandStarting;
 use Illuminate\Console\Events\ScheduledTaskFinished;
 use Illuminate\Console\Events\ScheduledTaskStarting;
@@ -37,6 +38,7 @@ use RedisLock\Laravel\Cache\TaskLease;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Checkpoint\Transactions;
 use RedisLock\Laravel\Console\ClearingQueueManager;
+use RedisLock\Laravel\Locking\BatchTransactions;
 use RedisLock\Laravel\Once\AfterCommit;
 use RedisLock\Laravel\Once\FailedJobs;
 use RedisLock\Laravel\Queue\JobRun;
@@ -92,6 +94,7 @@ final class Listeners
 		});
 		self::once($events);
 		self::ignoredTaskLease($events);
+		app()->afterResolving(DatabaseBatchRepository::class, static fn ($one) => BatchTransactions::watch($one));
 		// The handler starts the reload's watch too, because Event::fake() and Job::fire() announce no job.
 		app()->extend(CallQueuedHandler::class, static fn ($handler) => tap($handler, $watcher->start(...)));
 	}

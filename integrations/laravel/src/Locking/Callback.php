@@ -132,11 +132,13 @@ final class Callback
 		if ($db->transactionLevel() === 0) {
 			return false;
 		}
+		$batches = BatchTransactions::countOn($db);
+		$level = $db->transactionLevel() - $batches;
 		$manager = app('db.transactions');
 		// Also look at the list of transactions, because a test's manager ignores the first level on every connection,
 		// even one that the test's trait has not put into a transaction.
-		return !$manager->afterCommitCallbacksShouldBeExecuted($db->transactionLevel())
-			|| $manager->callbackApplicableTransactions()->contains('connection', $db->getName());
+		return $level > 0 && (!$manager->afterCommitCallbacksShouldBeExecuted($level)
+			|| $manager->callbackApplicableTransactions()->where('connection', $db->getName())->count() > $batches);
 	}
 
 	private static function isFromDatabase(?Throwable $problem): bool

@@ -52,6 +52,10 @@ final class FollowUps
 					app('queue.worker')->process($job->getConnectionName(), $job, new WorkerOptions());
 				} catch (Throwable $problem) {
 					$failure ??= $problem;
+					// The sync queue has no second try, but the worker only fails a job that has none left.
+					if (!$job->hasFailed()) {
+						$job->fail($problem);
+					}
 				}
 			}
 		} finally {
