@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Reload;
 
 use BackedEnum;
+use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
 use ReflectionMethod;
 use Stringable;
@@ -57,6 +58,23 @@ final class RowKey
 		}
 		$key = self::values($model, $columns);
 		return $key === [] ? null : self::text(count($key) === 1 ? reset($key) : $key);
+	}
+
+	/** Tells the members of a relation apart, even pivots without a key. Empty unless it is a stored model. */
+	public static function identity(mixed $model): string
+	{
+		if (!$model instanceof Model || !$model->exists) {
+			return '';
+		}
+		$key = self::of($model) ?? (method_exists($model, 'getRelatedKey') ? $model->getQueueableId() : '');
+		return $model::class . " $key";
+	}
+
+	/** @return array<string, Model> the stored models of a relation */
+	public static function byIdentity(mixed $related): array
+	{
+		$models = $related instanceof Collection ? $related->all() : [$related];
+		return array_diff_key(array_combine(array_map(self::identity(...), $models), $models), ['' => true]);
 	}
 
 	/** Models of one kind can be read with one query. */

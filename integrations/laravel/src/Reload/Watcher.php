@@ -92,6 +92,7 @@ final class Watcher
 		$this->usesLeft = self::FIRST_CHECK;
 		$this->checksLeft = self::MAX_CHECKS;
 		Constraints::$ofJob = null;
+		LoadedMembers::forgetRows();
 		self::$active = $this;
 		// A model that overrides getConnection() does not ask Eloquent's resolver.
 		QueryHooks::$active[self::class] = $this;
@@ -128,8 +129,12 @@ final class Watcher
 	}
 
 	/** Notices a query. */
-	public function __invoke(Connection $db): void
+	public function __invoke(Connection $db, string $sql): void
 	{
+		// Every eager load has such a list, so most other queries are spared the backtrace.
+		if (!$this->isPaused && str_contains($sql, ' in (')) {
+			LoadedMembers::watch(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, self::DEPTH));
+		}
 		if (!$this->expectsQuery) {
 			$this->look($db);
 		}

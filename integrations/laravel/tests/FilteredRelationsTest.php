@@ -1,0 +1,92 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests;
+
+use App\Jobs\ScriptedJob;
+use App\Models\Counter;
+use Closure;
+use Illuminate\Database\Eloquent\Model;
+use PHPUnit\Framework\Attributes\DataProvider;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
+
+/** A queued relation gains the previous holder's rows, unless the application has removed one of its members. */
+final class FilteredRelationsTest extends DatabaseTestCase
+{
+	private const RIVAL = "INSERT INTO notes VALUES (4, 'new', 1); UPDATE notes SET body = body || '!'";
+
+	protected function setUp(): void
+	{
+		parent::setUp();
+		$this->useDatabase('sqlite');
+		$this->database->pdo->exec("INSERT INTO notes VALUES (1, 'paid', 1), (2, 'b', 1), (3, 'c', 1)");
+	}
+
+	public static function filters(): iterable
+	{
+		$unpaid = static fn ($notes) => $notes->where('body', '!=', 'paid');
+		$keep = static fn ($one) => $one->setRelation('notes', $unpaid($one->notes));
+		yield 'a filtered collection' => [static fn ($job) => $keep($job->data)];
+		yield 'a query' => [static fn ($job) => $job->data->setRelation('notes', $unpaid($job->data->notes())->get())];
+		yield 'in place' => [static fn ($job) => $job->data->notes->shift()];
+		yield 'after refresh()' => [static fn ($job) => $keep($job->data->refresh())];
+		yield 'on a copy' => [static fn ($job) => $job->data = $keep(clone $job->data)];
+		$all = static fn ($query) => $query->where('id', '>', 0);
+		yield 'after a closure' => [static fn ($job) => $keep($job->data->load(['notes' => $all]))];
+		yield 'a closure that another job makes us forget' => [static fn ($job) => [
+			$job->data->load(['notes' => $unpaid]),
+			dispatch_sync(new ScriptedJob(static fn () => null, [])),
+		]];
+	}
+
+	#[DataProvider('filters')]
+	public function testAFilteredRelationGainsNoMemberAndKeepsItsOwnCurrent(Closure $filter): void
+	{
+		$bodies = fn (string $rival) => $this->seenAfter(Counter::with('notes')->find(1), $filter, $rival)
+			->notes->pluck('body')->all();
+		$this->assertSame(['b', 'c'], $bodies('SELECT 1'));
+		$this->assertSame(['b!'], $bodies(self::RIVAL . '; DELETE FROM notes WHERE id = 3'));
+	}
+
+	public static function otherSteps(): iterable
+	{
+		yield 'nothing' => [static fn () => null, [1, 2, 3, 4]];
+		yield 'sorting' =>
+			[static fn ($job) => $job->data->setRelation('notes', $job->data->notes->reverse()), [1, 2, 3, 4]];
+		yield 'a deleted member' => [static fn ($job) => $job->data->notes->shift()->delete(), [2, 3, 4]];
+		$unpaid = static fn ($query) => $query->where('body', '!=', 'paid');
+		yield 'a closure that a row now fits' =>
+			[static fn ($job) => $job->data->load(['notes' => $unpaid]), [1, 2, 3, 4]];
+	}
+
+	#[DataProvider('otherSteps')]
+	public function testAnyOtherRelationGainsTheNewRows(Closure $step, array $ids): void
+	{
+		$counter = $this->seenAfter(Counter::with('notes')->find(1), $step, self::RIVAL);
+		$this->assertSame($ids, $counter->notes->modelKeys());
+	}
+
+	public function testASingleModelThatWasRemovedStaysAway(): void
+	{
+		$note = Counter::find(1)->notes[0]->load('counter');
+		$remove = static fn ($job) => $job->data->setRelation('counter', null);
+		$this->assertNull($this->seenAfter($note, $remove, self::RIVAL)->counter);
+	}
+
+	public function testTheNextJobGainsTheRowsThatAnEarlierOneHasSeen(): void
+	{
+		$this->seenAfter(Counter::with('notes')->find(1), static fn ($job) => $job->data->notes->shift(), 'SELECT 1');
+		$this->database->pdo->exec('UPDATE notes SET counter_id = 2 WHERE id = 1');
+		$copy = static fn ($job) => $job->data = clone $job->data;
+		$counter = $this->seenAfter(Counter::with('notes')->find(1), $copy, 'UPDATE notes SET counter_id = 1');
+		$this->assertSame([1, 2, 3], $counter->notes->modelKeys());
+	}
+
+	private function seenAfter(Model $model, Closure $step, string $rival): Model
+	{
+		$early = fn ($job, $next) => [$step($job), $this->database->pdo->exec($rival), $next($job)];
+		return $this->runSynchronously(static fn ($job) => $job->data, [$early, Fenced::writes('a')], $model);
+	}
+}
