@@ -45,7 +45,51 @@ final class FencedRouteRelationsTest extends RouteTestCase
 	{
 		$early = static fn ($user) => $user->load('memo:id,counter_id');
 		$this->prepareRoutes($early, static fn () => Auth::user()->memo);
-		$this->assertSame(['id', 'counter_id', 'number', 'counter'], array_keys($this->send('/locked')->json()));
+		$this->assertSame($this->send('/free')->assertOk()->json(), $this->send('/locked')->assertOk()->json());
+	}
+
+	public static function listsOfColumns(): iterable
+	{
+		yield 'load()' => [static fn ($user) => $user->load('counter:id')];
+		yield 'a query of its own' =>
+			[static fn ($user) => $user->setRelation('counter', $user->counter()->first(['id']))];
+	}
+
+	#[DataProvider('listsOfColumns')]
+	public function testARelationWithAListOfColumnsGetsOnlyThose(Closure $early): void
+	{
+		$look = static fn () =>
+			[($one = Auth::user()->counter)->only('id', 'n'), $one->getAttributes(), $one->getOriginal()];
+		$this->prepareRoutes($early, $look);
+		$this->send('/locked')->assertExactJson([['id' => 1, 'n' => null], ['id' => 1], ['id' => 1]]);
+	}
+
+	public function testAModelThatWasJustCreatedGetsItsOtherColumns(): void
+	{
+		$create = static fn ($user) => $user->setRelation('memo', Memo::create(['id' => 1, 'body' => 'b']));
+		$this->prepareRoutes($create, static fn () => Auth::user()->memo->only('counter_id'));
+		$this->database->pdo->exec('DELETE FROM notes');
+		$this->meanwhile = 'UPDATE notes SET counter_id = 2';
+		$this->send('/locked')->assertExactJson(['counter_id' => 2]);
+	}
+
+	public function testThePropertyOfAPackageIsNoFlag(): void
+	{
+		$file = base_path("vendor/audits-$this->id.php");
+		file_put_contents($file, '<?php trait Audits { public $auditEvent; private $audited; '
+			. 'public function audit() { $this->auditEvent = $this->audited = "updated"; } }');
+		try {
+			require $file;
+		} finally {
+			unlink($file);
+		}
+		$audited = new class extends Memo {
+			use \Audits;
+		};
+		Member::resolveRelationUsing('audited', static fn (Member $user) => $user->belongsTo($audited::class, 'id'));
+		$this->prepareRoutes(static fn ($user) => $user->audited->audit(), static fn () => self::add());
+		$this->send('/locked')->assertOk();
+		$this->assertCounters(1, 0);
 	}
 
 	public function testANewRowHidesTheSameColumnsAndIsCounted(): void
@@ -55,7 +99,7 @@ final class FencedRouteRelationsTest extends RouteTestCase
 		$this->meanwhile = "INSERT INTO notes VALUES (2, 'b', 1)";
 		$notes = [['id' => 1, 'counter_id' => 1], ['id' => 2, 'counter_id' => 1]];
 		[$counter, $body] = $this->send('/locked')->json();
-		$this->assertSame([2, $notes, 'b'], [$counter['notes_count'], $counter['notes'], $body]);
+		$this->assertSame([2, $notes, null], [$counter['notes_count'], $counter['notes'], $body]);
 	}
 
 	public function testTheFirstRowOfAListOfColumnsIsAConflict(): void
@@ -77,6 +121,9 @@ final class FencedRouteRelationsTest extends RouteTestCase
 		yield [static fn ($user) => $user->memo->restriction = ['read'], 'restriction'];
 		yield [static fn ($user) => $user->memo->restriction = now(), 'restriction'];
 		yield [static fn ($user) => $user->memo->restriction = static fn () => true, 'restriction'];
+		yield [static fn ($user) => $user->memo->freeze(), '"isFrozen"'];
+		yield [static fn ($user) => $user->memo->limit(), '"limit"'];
+		yield [static fn ($user) => $user->counter->forceFill(['n' => 5])->syncOriginal(), '"n"'];
 		yield [static fn ($user) => $user->counter->setRelation('plan', Note::find(1)), 'plan'];
 		yield [static fn ($user) => $user->setRelation('counter', Counter::withCount('notes')->find(1)), 'notes_count'];
 	}
@@ -87,6 +134,7 @@ final class FencedRouteRelationsTest extends RouteTestCase
 		$this->prepareRoutes($early, static fn () => self::add());
 		$cause = $this->send('/locked')->assertConflict()->assertDontSee('Try again')->exception->getPrevious();
 		$this->assertStringContainsString($name, $cause->getMessage());
+		$this->assertStringContainsString('withoutRelations()', $cause->getMessage());
 		$this->assertCounters(0, 0);
 	}
 
@@ -111,11 +159,25 @@ class Memo extends Note
 
 	public mixed $restriction = null;
 
+	protected bool $isFrozen = false;
+
 	protected $table = 'notes';
 
 	protected $with = ['counter'];
 
 	protected $appends = ['excerpt', 'number'];
+
+	private ?int $limit = null;
+
+	public function freeze(): void
+	{
+		$this->isFrozen = true;
+	}
+
+	public function limit(): int
+	{
+		return $this->limit ??= 3;
+	}
 
 	public function getExcerptAttribute(): ?string
 	{

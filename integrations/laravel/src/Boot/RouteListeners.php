@@ -9,10 +9,10 @@ use Illuminate\Http\Request;
 use Illuminate\Routing\Events\RouteMatched;
 use Illuminate\Routing\Middleware\SubstituteBindings;
 use Illuminate\Routing\Router;
-use RedisLock\Laravel\Routing\BeforeLock;
 use RedisLock\Laravel\Routing\Placement;
-use RedisLock\Laravel\Routing\RouteUsers;
 use RedisLock\Laravel\Support\Mock;
+use RedisLock\Laravel\UserReload\BeforeLock;
+use RedisLock\Laravel\UserReload\RouteUsers;
 
 /**
  * Follows the router, to prepare a request whose route has a lock.

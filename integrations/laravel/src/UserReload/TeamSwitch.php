@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Routing;
+namespace RedisLock\Laravel\UserReload;
 
 use Illuminate\Database\Eloquent\Model;
 use RedisLock\Laravel\Reload\Merge;

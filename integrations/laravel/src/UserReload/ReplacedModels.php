@@ -2,20 +2,25 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Routing;
+namespace RedisLock\Laravel\UserReload;
 
+use Composer\Autoload\ClassLoader;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Eloquent\Relations\Pivot;
 use Illuminate\Support\Arr;
+use Illuminate\Support\Str;
 use LogicException;
 use RedisLock\Laravel\Reload\Merge;
+use RedisLock\Laravel\Reload\RowKey;
+use ReflectionClass;
 use Symfony\Component\HttpKernel\Exception\ConflictHttpException;
 
 /**
- * The reload of a user replaces its related models with new objects. This hides in those what the old ones did not
- * show, and computes their aggregates again. Any other added value is refused: it can be a flag that must stay, or a
- * sum that is outdated. A relation that needs none of this stays unloaded until it is used.
+ * The reload of a user replaces its related models with new objects. This gives those only the columns that the old
+ * ones had, hides what the old ones did not show, and computes their aggregates again. Any other added value is
+ * refused: it can be a flag that must stay, or a sum that is outdated. A relation that needs none of this stays
+ * unloaded until it is used.
  *
  * @internal
  */
@@ -23,6 +28,9 @@ final class ReplacedModels
 {
 	/** @var array<int, array<mixed>> by object ID: the relations that each model had before the reload */
 	private array $relations = [];
+
+	/** @var array<string, list<string>> by the kind of a model: the columns of its table */
+	private array $columns = [];
 
 	/** Call this before the user's reload. */
 	public function __construct(
@@ -133,11 +141,15 @@ final class ReplacedModels
 				$row = EarlyRelations::identity($model);
 				// A new row is treated like the others.
 				$twins = $byRow[$row ?? ''] ?? $peers;
-				foreach ($row === null ? $twins->take(1) : $twins as $twin) {
-					$lost = self::lostValue($twin, $model);
+				$twins = $row === null ? $twins->take(1) : $twins;
+				foreach ($twins as $twin) {
+					$lost = self::lostValue($twin, $model) ?? $this->before->unstoredColumn($twin, $model);
 					if ($lost !== null) {
-						$this->refuse($name, "its attribute \"$lost\"");
+						$this->refuse($name, 'its value "' . Str::afterLast("$lost", "\0") . '"');
 					}
+				}
+				foreach ($twins as $twin) {
+					$hasCarried = $this->selectLike($twin, $model, $wasPartial) || $hasCarried;
 					$hasCarried = $this->hideLike($twin, $model) || $hasCarried;
 				}
 			}
@@ -145,14 +157,17 @@ final class ReplacedModels
 		return $hasCarried;
 	}
 
-	/** @return array-key|null the name of an attribute or a public property that only the old model has been given */
+	/** @return array-key|null the name of an attribute or a property that only the old model has been given */
 	private static function lostValue(Model $old, Model $new): int|string|null
 	{
 		$attributes = array_filter($old->getAttributes(), static fn (mixed $value): bool => $value !== null);
 		// An attribute that was set can have the name of a column that was not selected.
 		$shadows = array_intersect_key(array_diff_key($attributes, $old->getRawOriginal()), $new->getRawOriginal());
+		$foreign = self::propertiesOfPackages($old);
+		// The key of a private or protected property begins with its scope.
+		$isOwn = static fn (int|string $key): bool => !array_key_exists(Str::afterLast("$key", "\0"), $foreign);
 		$own = static fn (Model $one): array =>
-			array_map(self::text(...), array_diff_key(get_object_vars($one), get_class_vars(Pivot::class)));
+			array_map(self::text(...), array_filter((array) $one, $isOwn, ARRAY_FILTER_USE_KEY));
 		// Another row's model only lacks a value if it still has the default, because a listener may fill it.
 		$isSameRow = EarlyRelations::identity($old) === EarlyRelations::identity($new);
 		$properties = array_diff_assoc($own($old), $own($new));
@@ -163,13 +178,59 @@ final class ReplacedModels
 		return array_key_first(array_diff_key($attributes, $new->getAttributes()) + $shadows + $properties);
 	}
 
+	/** @return array<string, mixed> by name. They hold no flags, but notes such as an audit's last event */
+	private static function propertiesOfPackages(Model $model): array
+	{
+		$properties = get_class_vars(Pivot::class);
+		$vendors = array_map(
+			static fn (string $folder): string => (realpath($folder) ?: $folder) . DIRECTORY_SEPARATOR,
+			[base_path('vendor'), ...array_keys(ClassLoader::getRegisteredLoaders())],
+		);
+		/** @var class-string $name */
+		foreach ([...class_parents($model), ...class_uses_recursive($model)] as $name) {
+			$class = new ReflectionClass($name);
+			if (str_starts_with($name, 'Illuminate\\') || Str::startsWith((string) $class->getFileName(), $vendors)) {
+				$properties += array_column($class->getProperties(), null, 'name');
+			}
+		}
+		return $properties;
+	}
+
 	/** Only the type of a closure can be compared. */
 	private static function text(mixed $value): string
 	{
 		return rescue(static fn (): string => serialize($value), get_debug_type($value), report: false);
 	}
 
-	/** The new model keeps a column that was not selected, because a controller may compute with it. */
+	/**
+	 * Without a list of columns, the new model keeps a further attribute, because the last holder may have added it.
+	 *
+	 * @param bool $wasPartial a list was seen. Otherwise, a column that the old model lacks shows that it had one
+	 * @return bool whether the new model has lost an attribute
+	 */
+	private function selectLike(Model $old, Model $new, bool $wasPartial): bool
+	{
+		$further = array_keys(array_diff_key($new->getAttributes(), $old->getAttributes()));
+		if ($further === [] || $old->wasRecentlyCreated) {
+			return false;
+		}
+		if (!$wasPartial && array_intersect($further, $this->columnsOf($new)) === []) {
+			return false;
+		}
+		$attributes = array_intersect_key($new->getAttributes(), $old->getAttributes());
+		$new->setRawAttributes(array_intersect_key($new->getRawOriginal(), $old->getRawOriginal()))->syncOriginal();
+		$new->setRawAttributes($attributes);
+		return true;
+	}
+
+	/** @return list<string> */
+	private function columnsOf(Model $model): array
+	{
+		$read = static fn (): array =>
+			$model->getConnection()->getSchemaBuilder()->getColumnListing($model->getTable());
+		return $this->columns[RowKey::kindOf($model)] ??= rescue($read, [], report: false);
+	}
+
 	private function hideLike(Model $old, Model $new): bool
 	{
 		$before = [$new->getHidden(), $new->getVisible()];
@@ -192,7 +253,8 @@ final class ReplacedModels
 	private function refuse(string $name, string $what): never
 	{
 		$cause = new LogicException("The relation \"$name\" was loaded before the lock of $this->label, and would lose "
-			. "$what under the lock. Load and change it in middleware that runs after the bindings");
+			. "$what under the lock. Load and change it in middleware that runs after the bindings, or let earlier "
+			. 'code read it from the copy that $user->withoutRelations() returns');
 		report($cause);
 		throw new ConflictHttpException('The request cannot be processed under its lock.', $cause);
 	}

@@ -2,14 +2,17 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Routing;
+namespace RedisLock\Laravel\UserReload;
 
+use Illuminate\Database\Eloquent\Builder;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
+use Illuminate\Database\Eloquent\Relations\Relation;
 use Illuminate\Http\Request;
 use Illuminate\Support\Arr;
 use Illuminate\Support\Str;
 use RedisLock\Laravel\Reload\Constraints;
+use RedisLock\Laravel\Reload\StoredValue;
 use RedisLock\Laravel\Support\QueryHooks;
 use WeakMap;
 use WeakReference;
@@ -32,6 +35,9 @@ final class BeforeLock
 	/** @var WeakMap<Model, list<mixed>> the arguments of each loadAggregate() */
 	private WeakMap $aggregates;
 
+	/** @var WeakMap<Model, array<mixed>> each model's row, as its query has returned it */
+	private WeakMap $rows;
+
 	/** @var array<string, array<string, true>> by class: the relations that were loaded with a list of columns */
 	private array $partial = [];
 
@@ -40,6 +46,7 @@ final class BeforeLock
 		$this->constraints = new Constraints();
 		$this->fromTest = new WeakMap();
 		$this->aggregates = new WeakMap();
+		$this->rows = new WeakMap();
 	}
 
 	/**
@@ -114,10 +121,31 @@ final class BeforeLock
 		return isset($this->partial[$owner::class][$relation]);
 	}
 
+	/** Returns a column that the old model calls stored, although the row still has what was read. */
+	public function unstoredColumn(Model $old, Model $new): ?string
+	{
+		foreach (array_diff_key($old->getRawOriginal(), $old->getChanges()) as $column => $known) {
+			$read = array_key_exists($column, $this->rows[$old] ?? []) ? $this->rows[$old][$column] : $known;
+			$isUnchanged = $read === $new->getRawOriginal("$column");
+			if ($isUnchanged && !StoredValue::mayBeSame($old, "$column", $read, $known, null)) {
+				return "$column";
+			}
+		}
+		return null;
+	}
+
 	/** @param list<array<string, mixed>> $frames with their objects and arguments */
 	private function record(array $frames, string $sql): void
 	{
 		$this->constraints->record($frames);
+		$isRead = static fn (array $frame): bool => $frame['function'] === 'get'
+			&& (($frame['object'] ?? null) instanceof Builder || ($frame['object'] ?? null) instanceof Relation);
+		$rows = $this->rows;
+		(Arr::first($frames, $isRead)['object'] ?? null)?->afterQuery(static function (mixed $found) use ($rows): void {
+			foreach ($found instanceof Collection ? $found->whereInstanceOf(Model::class) : [] as $model) {
+				$rows[$model] = $model->getRawOriginal();
+			}
+		});
 		foreach ($frames as $frame) {
 			if ($frame['function'] === 'loadAggregate' && ($frame['object'] ?? null) instanceof Collection) {
 				foreach ($frame['object'] as $model) {

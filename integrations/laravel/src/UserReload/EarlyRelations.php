@@ -2,14 +2,13 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Routing;
+namespace RedisLock\Laravel\UserReload;
 
 use Closure;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Eloquent\Relations\BelongsTo;
 use LogicException;
-use RedisLock\Laravel\Reload\AuthenticatedUser;
 use RedisLock\Laravel\Reload\Merge;
 use RedisLock\Laravel\Reload\RowKey;
 use Symfony\Component\HttpKernel\Exception\ConflictHttpException;

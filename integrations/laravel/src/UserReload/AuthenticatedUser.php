@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Reload;
+namespace RedisLock\Laravel\UserReload;
 
 use Illuminate\Auth\AuthenticationException;
 use Illuminate\Contracts\Auth\Authenticatable;
@@ -13,6 +13,9 @@ use Illuminate\Database\Eloquent\Relations\HasOne;
 use Illuminate\Database\Eloquent\Relations\MorphOne;
 use Illuminate\Database\Eloquent\Relations\Pivot;
 use LogicException;
+use RedisLock\Laravel\Reload\Batches;
+use RedisLock\Laravel\Reload\CurrentRows;
+use RedisLock\Laravel\Reload\Merge;
 use Symfony\Component\HttpKernel\Exception\ConflictHttpException;
 
 /**

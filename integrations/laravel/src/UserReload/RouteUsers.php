@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Laravel\Routing;
+namespace RedisLock\Laravel\UserReload;
 
 use Closure;
 use Illuminate\Auth\AuthManager;
@@ -11,7 +11,6 @@ use Illuminate\Contracts\Auth\Guard;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Http\Request;
 use LogicException;
-use RedisLock\Laravel\Reload\AuthenticatedUser;
 use RedisLock\Laravel\Reload\Merge;
 use RedisLock\Laravel\Support\Mock;
 use ReflectionFunction;
@@ -46,11 +45,14 @@ final class RouteUsers
 
 	private readonly EarlyRelations $relations;
 
-	/** @param string $label names the route */
+	/**
+	 * @param Closure(Request): bool $followsOwnMiddleware whether middleware of the application runs before the lock
+	 * @param string $label names the route
+	 */
 	public function __construct(
 		private readonly Request $request,
 		private readonly BeforeLock $before,
-		private readonly Placement $placement,
+		private readonly Closure $followsOwnMiddleware,
 		private readonly string $label,
 	) {
 		$this->relations = new EarlyRelations($label, $before);
@@ -80,7 +82,7 @@ final class RouteUsers
 			$this->relations->check($user);
 			// A test's user can be older than its row without any switch during the request.
 			$isFromTest = $user instanceof Model && $this->before->isFromTest($user) && Merge::hasId($user);
-			if ($isFromTest && $this->placement->followsOwnMiddleware($this->request)) {
+			if ($isFromTest && ($this->followsOwnMiddleware)($this->request)) {
 				$this->rows[spl_object_id($user)] = $user->withoutRelations()->fresh()?->getRawOriginal() ?? [];
 			}
 		}
@@ -168,7 +170,7 @@ final class RouteUsers
 				$closures = $isStored ? $this->relations->closuresOf($user) : [];
 				$replaced = $isStored ? new ReplacedModels($user, $this->before, $this->label) : null;
 				AuthenticatedUser::reload($user, $guard);
-				if ($switch?->hasHappened() && $this->placement->followsOwnMiddleware($this->request)) {
+				if ($switch?->hasHappened() && ($this->followsOwnMiddleware)($this->request)) {
 					throw new ConflictHttpException('The user has changed. Try again.');
 				}
 				if ($closures !== []) {
