@@ -54,22 +54,14 @@ final class Origin
 	/** @var array{string, string}|null a query for the schema, and its answer before the job's first switch */
 	private ?array $schema = null;
 
-	private function __construct(Connection $db, bool $watches = true)
+	private function __construct(Connection $db)
 	{
-		if ($watches) {
-			self::watch($db);
-		}
+		self::watch($db);
 		$this->name = (string) $db->getConfig('name');
 		$this->isDirect = str_ends_with((string) $db->getName(), '::direct');
 		$this->settings = $this->currentSettings();
 		$this->state = self::stateOf($db);
 		$this->isPrivate = $db->transactionLevel() > 0 || DatabaseConnections::hasTemporaryName($db);
-	}
-
-	/** Returns an origin that may overlook a statement that switches the connection. */
-	public static function unwatched(Connection $db): self
-	{
-		return new self($db, watches: false);
 	}
 
 	/**
