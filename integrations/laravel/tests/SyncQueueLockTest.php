@@ -11,7 +11,7 @@ use Closure;
 use Illuminate\Support\Facades\DB;
 use RedisLock\Laravel\Tests\Support\ParityTestCase;
 
-/** Where Laravel leaves the lock of a unique job on the sync queue, so do we. Ours ends after a day. */
+/** Where Laravel leaves the lock of a unique job on the sync queue, so do we. Ours ends after 31 days. */
 final class SyncQueueLockTest extends ParityTestCase
 {
 	protected function tearDown(): void
@@ -55,7 +55,7 @@ final class SyncQueueLockTest extends ParityTestCase
 			gc_collect_cycles();
 			$this->app->terminate();
 			$days = $this->days(self::uniqueName(new UniqueScriptedJob(static fn () => null, [])));
-			return $days === ($this->cacheStore === 'stock' ? null : 1);
+			return $days === ($this->cacheStore === 'stock' ? null : 31);
 		});
 	}
 }

@@ -104,7 +104,8 @@ final class Store extends RedisStore
 		$owner = $owner === null ? null : (string) $owner;
 		$longName = $shortName === $name ? null : $name;
 		$label = $seconds === self::ONE_SERVER_SECONDS ? self::oneServerLabel() : null;
-		$lock = new Lock($this->context($prefix, $fences), $shortName, $seconds, $owner, $longName, label: $label);
+		$context = $this->context($prefix, $fences, str_starts_with($name, UniqueJobs::PREFIX));
+		$lock = new Lock($context, $shortName, $seconds, $owner, $longName, label: $label);
 		return $funnel === null ? $lock : $lock->asFunnelSlot($this->funnelPermit($funnel));
 	}
 
@@ -272,7 +273,7 @@ final class Store extends RedisStore
 		return 'onOneServer()' . (app()->bound('env') ? ' in ' . app('env') : '');
 	}
 
-	private function context(string $prefix, bool $fences = true): LockContext
+	private function context(string $prefix, bool $fences = true, bool $isUnique = false): LockContext
 	{
 		return new LockContext(
 			$this->locks->client($prefix, $fences),
@@ -280,7 +281,7 @@ final class Store extends RedisStore
 			$this->locks,
 			$this->uniqueJobs,
 			$this->liveLocks,
-			$this->foreverLease(),
+			$isUnique ? Settings::uniqueFor($this->foreverSetting) : $this->foreverLease(),
 			$this->confirmRelease,
 		);
 	}

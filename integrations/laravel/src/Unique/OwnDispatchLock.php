@@ -42,7 +42,7 @@ final class OwnDispatchLock extends DispatchLock
 				$this->outlast($job, $delay, $delay + $this->lease);
 			}
 		} catch (Throwable $problem) {
-			// The job will not be in the queue. With its lock nobody else could dispatch it for a day.
+			// The job will not be in the queue. With its lock nobody else could dispatch it for weeks.
 			$this->settle();
 			$this->client->release($this->name, $this->owner);
 			throw $problem;
