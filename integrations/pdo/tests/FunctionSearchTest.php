@@ -48,6 +48,9 @@ final class FunctionSearchTest extends StoryTestCase
 				'in parentheses' => ['v', '(v CROSS JOIN (SELECT 1 AS b) a)'],
 				'with capitals' => ["{$quote}Big$quote", "{$quote}Big$quote"],
 				'with an accent' => ['é', 'é'],
+				'with a quote' => ["{$quote}it's$quote", "{$quote}it's$quote"],
+				'with a backslash' => ["{$quote}a\\b$quote", "{$quote}a\\b$quote"],
+				'that also qualifies a column' => ['v', 'v WHERE (v.n = 7)'],
 				'among many names' => ['v', "$many, v"],
 			];
 			foreach ($sources as $title => [$view, $from]) {
@@ -56,7 +59,15 @@ final class FunctionSearchTest extends StoryTestCase
 					'query: SELECT 1 FROM redislock_fences LIMIT 1 => 1', 'successor in east',
 					"query: SELECT n FROM $from => rejected", 'committed => 0',
 				];
+				yield "in a transaction, a view is found $title" => [
+					...$start, "other: CREATE VIEW east.$view AS SELECT east.bump() AS n", 'SWITCH', 'begin',
+					"query: SELECT n FROM $from => 7", 'successor in east', 'commit => rejected', 'committed => 0',
+				];
 			}
+			yield "a stale job's transaction may read a table" => [
+				...$start, 'other: CREATE TABLE east.one AS SELECT 1 AS id', 'SWITCH', 'begin',
+				'query: SELECT id FROM one WHERE (id = 1) => 1', 'successor in east', 'commit',
+			];
 			yield 'a call is looked up in the schema of its function' => [
 				...$start, 'other: CREATE FUNCTION east.outer_one() RETURNS INT ' . ($driver === 'pgsql'
 					? "LANGUAGE plpgsql SET search_path = east AS 'BEGIN RETURN BUMP(); END'"
@@ -109,6 +120,13 @@ final class FunctionSearchTest extends StoryTestCase
 				CREATE FUNCTION east.abs() RETURNS BIGINT RETURN (SELECT count(*) FROM east.one)',
 			'other: BEGIN; LOCK TABLE east.one', 'query: SELECT abs(value) FROM writes => 0', 'other: ROLLBACK',
 		];
+		$template = <<<'SQL'
+			other: CREATE FUNCTION east.f() RETURNS TEXT LANGUAGE sql
+			AS $$ SELECT b FROM public.writes, format(E'{\"a\":\"%s\",\"b?\":1,\":c\":2}', id) b WHERE id = 1 $$
+			SQL;
+		yield "a function's body may have escaped quotes" => [
+			...$start, $template, 'read', 'successor', 'query: SELECT length(east.f()) => 23',
+		];
 		yield 'a random value is no write' => [
 			...$start, 'other: CREATE EXTENSION "uuid-ossp" SCHEMA east; CREATE EXTENSION pgcrypto SCHEMA east',
 			'read', 'successor', "query: SELECT length(east.uuid_generate_v4() || east.gen_salt('des')) => 38",
@@ -157,6 +175,18 @@ final class FunctionSearchTest extends StoryTestCase
 		yield 'a stale job cannot write through a hidden view' => [
 			...$start, 'begin', 'query: SELECT * FROM bumps => 7', 'successor in east', 'commit => rejected',
 			'query: SELECT * FROM bumps => rejected', 'committed => 0',
+		];
+		yield 'nor through one of which it may only read a column' => [
+			...array_slice($start, 0, -2), 'other: CREATE VIEW east.part AS SELECT east.bump() AS n', self::RESTRICTED,
+			'other: REVOKE SELECT, INSERT, UPDATE ON east.* FROM restricted@localhost;
+				GRANT ALL ON east.redislock_fences TO restricted@localhost;
+				GRANT SELECT (n) ON east.part TO restricted@localhost',
+			'SWITCH', 'begin', 'query: SELECT n FROM part => 7', 'successor in east', 'commit => rejected',
+		];
+		yield 'the search for views does not take the snapshot of a transaction' => [
+			...array_slice($start, 0, -2), 'other: CREATE TABLE east.one AS SELECT 1 AS id', 'SWITCH', 'begin',
+			'query: SELECT id FROM one WHERE (id = 1) FOR UPDATE => 1', 'other: WRITE',
+			'query: SELECT value FROM redislock.writes WHERE id = 1 => 1',
 		];
 		yield 'a script may call a function' => [
 			...$start, 'SET @a = 1; SELECT bump()', 'query: SELECT bump(); SELECT 1 => 7', 'successor in east',

@@ -6,8 +6,10 @@ namespace RedisLock\Pdo\Tests;
 
 use PDO;
 use PDOStatement;
+use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\Schema;
 use RedisLock\Pdo\Sql\Statement;
 use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Server;
@@ -81,14 +83,7 @@ final class GrownDatabaseTest extends TestCase
 		$this->prepare('pgsql');
 		$this->repeat(1, 600, 'CREATE SCHEMA grown%1$s; CREATE VIEW grown%1$s.writes AS SELECT 1; '
 			. 'CREATE FUNCTION grown%1$s.twice() RETURNS INT LANGUAGE sql AS $f$ SELECT 1 $f$');
-		$pdo = new class ($this->server->dsn) extends PDO {
-			public array $sent = [];
-
-			public function prepare(string $query, array $options = []): PDOStatement|false
-			{
-				return parent::prepare($this->sent[] = $query, $options);
-			}
-		};
+		$pdo = $this->recorder();
 		(new Job($pdo, 1))->run(self::QUERY);
 		$lookups = preg_grep('/twice/', $pdo->sent);
 		$this->assertNotEmpty($lookups);
@@ -97,6 +92,108 @@ final class GrownDatabaseTest extends TestCase
 			$plan = json_decode($this->admin->query("EXPLAIN (FORMAT JSON) $sql")->fetchColumn(), true);
 			$this->assertLessThan($limit / 5, $plan[0]['Plan']['Total Cost']);
 		}
+	}
+
+	#[TestWith(['SELECT fee(1)'])]
+	#[TestWith(['SELECT grown7.fee(1)'])]
+	#[TestWith(['SELECT * FROM fees'])]
+	#[TestWith(['SELECT * FROM report'])]
+	#[TestWith(['SELECT with_path()'])]
+	#[TestWith(['SELECT fee(1)', 30])]
+	public function testAWarmJobOnPostgreSqlDoesNotReadTheCodeOfOtherTenants(string $query, int $times = 1): void
+	{
+		$this->prepare('pgsql');
+		$costs = [];
+		foreach ([[1, 25], [26, 250]] as [$first, $last]) {
+			$this->repeat($first, $last, 'CREATE SCHEMA grown%1$s; '
+				. 'CREATE FUNCTION grown%1$s.fee(a INT) RETURNS INT LANGUAGE sql AS $f$ SELECT a + %1$s $f$; '
+				. 'CREATE FUNCTION grown%1$s.with_path() RETURNS INT SECURITY DEFINER SET search_path = grown%1$s '
+				. 'LANGUAGE sql AS $f$ SELECT fee(%1$s) $f$; '
+				. 'CREATE VIEW grown%1$s.fees AS SELECT grown%1$s.fee(1); CREATE VIEW grown%1$s.report AS SELECT 1');
+			$pdo = $this->server->connect();
+			$pdo->exec('SET search_path = grown1, public');
+			$job = new Job($pdo, 1);
+			$job->run(...array_fill(0, $times, $query));
+			$pdo->beginTransaction();
+			$rows = static fn (): int => (int) $pdo->query(
+				'SELECT SUM(seq_tup_read + idx_tup_fetch) FROM pg_stat_xact_sys_tables '
+					. "WHERE relname IN ('pg_class', 'pg_proc', 'pg_rewrite')",
+			)->fetchColumn();
+			$rows();
+			$before = $rows();
+			$job->run(...array_fill(0, $times, $query));
+			$costs[] = $rows() - $before;
+			$pdo->rollBack();
+		}
+		$this->assertLessThanOrEqual($costs[0] + 50, $costs[1]);
+	}
+
+	#[TestWith(['pgsql', 'SELECT (SELECT SUM("t%d"."value") FROM writes "t%1$d" WHERE ("t%1$d".id = 1)) FROM writes'])]
+	#[TestWith(['mysql', 'SELECT (SELECT SUM(`t%d`.`value`) FROM writes `t%1$d` WHERE (`t%1$d`.id = 1)) FROM writes'])]
+	#[TestWith(['mysql', 'SELECT 1 FROM writes WHERE EXISTS (SELECT 1, t%d.* FROM writes t%1$d)'])]
+	#[TestWith(['mysql', 'SELECT 1 FROM writes WHERE \'a\' IN ("a%d", "b%1$d")'])]
+	#[TestWith(['pgsql', 'SELECT twice(%d)'])]
+	public function testRepeatingAQueryWithNewAliasesOrValuesNeedsNoLookup(string $driver, string $query): void
+	{
+		$this->prepare($driver);
+		$pdo = $this->recorder();
+		if ($driver === 'pgsql') {
+			$this->repeat(1, 25, 'CREATE SCHEMA grown%1$s; '
+				. 'CREATE FUNCTION grown%1$s.twice(a INT) RETURNS INT LANGUAGE sql AS $f$ SELECT %1$s $f$');
+			$pdo->exec('SET search_path = grown, public');
+		}
+		$counts = [];
+		foreach ([10, 40] as $times) {
+			$pdo->sent = [];
+			(new Job($pdo, 1))->run(...array_map(static fn (int $n): string => sprintf($query, $n), range(1, $times)));
+			$counts[] = count(preg_grep('/pg_catalog.pg_|information_schema/', $pdo->sent));
+		}
+		$this->assertGreaterThan(0, $counts[0]);
+		$this->assertSame($counts[0], $counts[1]);
+	}
+
+	/** @return iterable<string, array{string}> */
+	public static function unusualNames(): iterable
+	{
+		$calls = array_map(static fn (int $n): string => "f$n()", range(1, 60));
+		$tables = array_map(static fn (int $n): string => "(SELECT 1 AS c$n) a$n ORDER BY (c$n)", range(1, 60));
+		yield 'an ordinary name' => ['SELECT value FROM writes'];
+		yield 'many functions' => ['SELECT ' . implode(' + ', $calls)];
+		yield 'many names' => ['SELECT (SELECT 1 FROM ' . implode(') + (SELECT 1 FROM ', $tables) . ')'];
+		foreach (['größe', '价格', "it's", 'a\\b', 'a/b?'] as $name) {
+			yield $name => ["SELECT 1 AS `$name` FROM writes ORDER BY 1, `$name`"];
+		}
+		yield 'a function with an accent' => ['SELECT é()'];
+	}
+
+	#[DataProvider('unusualNames')]
+	public function testNoNameAndNoTransactionMakesMySqlListItsObjects(string $query): void
+	{
+		$this->prepare('mysql');
+		$this->admin->exec('USE grown; CREATE TABLE writes AS SELECT 1 AS value');
+		Schema::create($this->admin);
+		$create = fn (string $name) => $this->admin->exec("CREATE FUNCTION $name() RETURNS INT DETERMINISTIC RETURN 1");
+		preg_match_all('/(f\d+|é)(?=\(\))/', $query, $called);
+		array_map($create, $called[0]);
+		$costs = [];
+		foreach ([range(1, 4), range(5, 40)] as $numbers) {
+			foreach ($numbers as $number) {
+				$this->admin->exec("CREATE VIEW v$number AS SELECT 1");
+				$create("other$number");
+			}
+			$cost = 0;
+			foreach (['run', 'transaction'] as $method) {
+				$pdo = $this->server->connect();
+				$pdo->exec('USE grown');
+				(new Job($pdo, 1))->$method($query);
+				$counters = ['Opened_views', 'Handler_read_next', 'Handler_read_rnd_next', 'Handler_read_key'];
+				$before = self::counted($pdo, ...$counters);
+				(new Job($pdo, 1))->$method($query);
+				$cost += self::counted($pdo, ...$counters) - $before;
+			}
+			$costs[] = $cost;
+		}
+		$this->assertLessThanOrEqual($costs[0] + 5, $costs[1]);
 	}
 
 	public function testMySqlPreparesNoneOfOurQueries(): void
@@ -134,6 +231,18 @@ final class GrownDatabaseTest extends TestCase
 		$this->admin->exec('CREATE SCHEMA grown');
 		$body = $driver === 'mysql' ? 'DETERMINISTIC RETURN 2 * a' : "LANGUAGE sql AS 'SELECT 2 * a'";
 		$this->admin->exec("CREATE FUNCTION grown.twice(a INT) RETURNS INT $body");
+	}
+
+	private function recorder(): PDO
+	{
+		return new class ($this->server->dsn) extends PDO {
+			public array $sent = [];
+
+			public function prepare(string $query, array $options = []): PDOStatement|false
+			{
+				return parent::prepare($this->sent[] = $query, $options);
+			}
+		};
 	}
 
 	private function repeat(int $first, int $last, string $sql): void

@@ -22,14 +22,18 @@ final class QueryNames
 	 * All names are spelled as the server looks them up.
 	 *
 	 * @param array<string, true> $calls the names before a parenthesis. On MySQL, a qualified one is the name of its
-	 *        database, a zero byte and its own name
+	 *        database, a zero byte and its own name. The database is empty if we cannot tell
 	 * @param array<string, true> $sources the names that may be views, or on PostgreSQL functions spelled as columns
 	 * @param bool $hasEscapedName PostgreSQL's U&"..." may spell any name
+	 * @param array<string, array<string, true>> $schemas on PostgreSQL: each name's qualifiers that may be schemas
+	 * @param bool $mayChangePath whether it may change PostgreSQL's search path, or run a text that it has built
 	 */
 	private function __construct(
 		public readonly array $calls,
 		public readonly array $sources,
 		public readonly bool $hasEscapedName,
+		public readonly array $schemas,
+		public readonly bool $mayChangePath,
 	) {
 	}
 
@@ -38,21 +42,30 @@ final class QueryNames
 		$isMySql = $text->driver === 'mysql';
 		$calls = [];
 		$sources = [];
+		$schemas = [];
 		$words = [];
 		$expectsTable = false;
-		$isSource = false;
-		foreach ($text->names() as [$spelling, $qualifier, $isCalled, $beginsItem]) {
+		$isInTablesPlace = false;
+		$previous = '';
+		foreach ($text->names() as [$spelling, $qualifier, $isCalled, $beginsItem, $precedesDot]) {
 			$name = self::unquoted($spelling);
 			$isQuoted = $name !== $spelling;
 			$folded = $isQuoted ? $name : $text->folded($name);
 			$word = strtolower($spelling);
-			$isName = !in_array($qualifier, [null, ''], true) || preg_match(self::RESERVED, $word) === 0;
+			$followsName = !in_array($qualifier, [null, ''], true);
+			$isName = $followsName || preg_match(self::RESERVED, $word) === 0;
 			if ($isCalled && $isName) {
 				$calls[$isMySql && $qualifier !== null ? self::unquoted($qualifier) . "\0$folded" : $folded] = true;
 			}
-			$isSource = $expectsTable || ($qualifier !== null && ($isSource || !$isMySql))
+			$isInTablesPlace = $expectsTable || ($qualifier !== null && $isInTablesPlace)
 				|| ($beginsItem && (isset($words['from']) || isset($words['table'])));
-			if ($isSource && $isName) {
+			$isSource = $isInTablesPlace || ($qualifier !== null && !$isMySql);
+			if (!$isMySql && $followsName && ($isCalled || $isInTablesPlace)) {
+				$schemas[$folded][$previous] = true;
+			}
+			$previous = $folded;
+			// The name before a dot is a schema or an alias, and Laravel has a new alias for each self-relation.
+			if ($isSource && $isName && !$precedesDot) {
 				$sources[$isMySql ? $name : $folded] = true;
 			}
 			// A byte above 127 may be white space.
@@ -61,7 +74,10 @@ final class QueryNames
 		}
 		$hasEscapedName = isset($words['u']) && $text->has('\b[uU]&"')
 			&& (isset($words['uescape']) || str_contains($text->sql, '\\'));
-		return new self($calls, isset($words['from']) || isset($words['table']) ? $sources : [], $hasEscapedName);
+		$sources = isset($words['from']) || isset($words['table']) ? $sources : [];
+		$mayChangePath = isset($calls['set_config']) || isset($words['set']) || isset($words['reset'])
+			|| isset($words['execute']);
+		return new self($calls, $sources, $hasEscapedName, $schemas, $mayChangePath);
 	}
 
 	/**
@@ -77,7 +93,13 @@ final class QueryNames
 		foreach ($outside->calls + $inside->calls as $call => $_) {
 			$calls[$database === null || str_contains("$call", "\0") ? $call : "$database\0$call"] = true;
 		}
-		return new self($calls, $outside->sources + $inside->sources, $outside->hasEscapedName);
+		return new self(
+			$calls,
+			$outside->sources + $inside->sources,
+			$outside->hasEscapedName,
+			array_replace_recursive($outside->schemas, $inside->schemas),
+			$outside->mayChangePath || $inside->mayChangePath,
+		);
 	}
 
 	private static function unquoted(string $spelling): string

@@ -183,17 +183,20 @@ final class SqlText
 	}
 
 	/**
-	 * Returns each name, its qualifier, whether it is called, and whether it may begin an item of a list.
+	 * Returns each name, its qualifier, whether it is called, whether it may begin an item of a list, and whether a dot
+	 * follows it.
 	 *
-	 * @return Generator<array{string, string|null, bool, bool}> the qualifier is the name before its dot. It is null
-	 *         without a dot, and empty if we cannot tell
+	 * @return Generator<array{string, string|null, bool, bool, bool}> the qualifier is the name before its dot. It is
+	 *         null without a dot, and empty if we cannot tell
 	 */
 	public function names(): Generator
 	{
 		$gap = $this->tokens->gap;
 		// A number may touch a name. MySQL's names can begin with digits, but then have no dot or exponent.
 		$number = $this->driver === 'mysql' ? '(?: \d++ (?: \.\d*+ | (?=e[-+]?\d) | \b ) )' : '\d++ \.?+ \d*+';
-		$pattern = "~ (?: $number (?: e[-+]?\\d++ )?+ | (?=[e\$]) (?:$this->notKeywords) ) (*SKIP)(*FAIL)"
+		// MySQL's double quotes may hold a name, but the items of such a list are no tables.
+		$values = 'in \s*+ \( (?: \s*+ "[^"\\\\]*+" \s*+ ,?+ )++ \)';
+		$pattern = "~ (?: $number (?: e[-+]?\\d++ )?+ | $values | (?=[e\$]) (?:$this->notKeywords) ) (*SKIP)(*FAIL)"
 			. "| (?<dot> \\. (?!\\d++(?:e[-+]?\\d|\\b)) $gap*+ )?"
 			. " (?<name> {$this->tokens->name} ) (?<call> (?= $gap*+ \\( ) )?"
 			. "| (?:$this->notKeywords) (*SKIP)(*FAIL) | [,(] ~xsi";
@@ -212,12 +215,13 @@ final class SqlText
 			// PostgreSQL reads "(x).f" as "f(x)". A comment or white space before the dot may follow a parenthesis.
 			$isField = $this->driver === 'pgsql' && $match['dot'][0] !== null
 				&& strspn($this->sql, ")]/ \t\r\n\f\v", $match['dot'][1] - 1, 1) === 1;
-			yield [$name, $qualifier, $isField || $match['call'][0] !== null, $beginsItem];
+			$precedesDot = ($this->sql[$at] ?? '') === '.';
+			yield [$name, $qualifier, $isField || $match['call'][0] !== null, $beginsItem, $precedesDot];
 			$beginsItem = false;
 			if ($this->syntax?->hasHighSpaces && preg_match('/[\x80-\xff]/', $name) === 1) {
 				// Any of these bytes may be white space.
 				foreach (preg_split('/[\x80-\xff]++/', $name, flags: PREG_SPLIT_NO_EMPTY) ?: [] as $piece) {
-					yield [$piece, '', $match['call'][0] !== null, true];
+					yield [$piece, '', $match['call'][0] !== null, true, false];
 				}
 			}
 		}

@@ -102,7 +102,7 @@ final class StatementReader
 		$this->setTransaction = null;
 		if ($this->searchTakesSnapshot() && !$this->status->isOpen()) {
 			$this->enter($scope ?? $this->scope?->get());
-			$this->functions->loadAllViews();
+			$this->functions->beforeTransaction();
 		}
 	}
 
@@ -168,7 +168,7 @@ final class StatementReader
 		}
 		if ($this->searchTakesSnapshot() && $this->status->isOpen()) {
 			// A needless check travels with the COMMIT, whereas an early snapshot would give the job outdated rows.
-			return CallEffect::Writes;
+			return $this->functions->effectWithoutSnapshot($names) ?? CallEffect::Writes;
 		}
 		$effect = $this->functions->effect($names);
 		if ($this->setTransaction !== null) {

@@ -4,10 +4,10 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Writes;
 
-use RedisLock\Pdo\Dialect\Catalogue;
+use RedisLock\Pdo\Dialect\MySqlCatalogue;
+use RedisLock\Pdo\Dialect\PostgreSqlCatalogue;
 use RedisLock\Pdo\Sql\CallEffect;
 use RedisLock\Pdo\Sql\QueryNames;
-use RedisLock\Pdo\Sql\StoredCode;
 use RedisLock\Pdo\Table\RawConnection;
 use WeakMap;
 
@@ -23,10 +23,13 @@ final class StoredFunctions
 
 	private const NAMES_TO_KEEP = 2000;
 
-	/** @var array<string, array<string, string>> the results of Catalogue::views(), by their lower case */
+	/** A job that repeats a partial search so often is better off with one search of every schema. */
+	private const PARTIAL_SEARCHES = 5;
+
+	/** @var array<string, array<string, string>> the names that may be views, by their lower case */
 	private array $views = [];
 
-	/** @var array<string, true>|null the names about which we have asked it, or null if $views is complete */
+	/** @var array<string, true>|null the names about which we have asked, or null if $views is complete */
 	private ?array $asked = [];
 
 	/** @var array<string, true> names that have no stored code, such as keywords and built-in functions */
@@ -34,6 +37,12 @@ final class StoredFunctions
 
 	/** @var array<string, CallEffect> by the names in a query. It lasts for one job, because code can be replaced */
 	private array $effects = [];
+
+	/** @var array<string, int> how often this job has made a partial search, by the same keys */
+	private array $partialSearches = [];
+
+	/** @var array<string, CallEffect> what a search of every schema has found after a partial one, by the same keys */
+	private array $inAnySchema = [];
 
 	/** @var WeakMap<QueryNames, true> those of the queries that have only plain names */
 	private WeakMap $plainQueries;
@@ -52,7 +61,9 @@ final class StoredFunctions
 	public function nextJob(): void
 	{
 		$this->effects = [];
-		if (hrtime()[0] >= $this->expiresAt || count($this->plain) + count($this->asked ?? []) > self::NAMES_TO_KEEP) {
+		$this->partialSearches = [];
+		$kept = count($this->plain) + count($this->asked ?? []) + count($this->inAnySchema);
+		if (hrtime()[0] >= $this->expiresAt || $kept > self::NAMES_TO_KEEP) {
 			$this->forget();
 		}
 	}
@@ -66,6 +77,8 @@ final class StoredFunctions
 		$this->plain = [];
 		$this->plainQueries = new WeakMap();
 		$this->effects = [];
+		$this->partialSearches = [];
+		$this->inAnySchema = [];
 		$this->expiresAt = hrtime()[0] + self::SECONDS_TO_KEEP;
 	}
 
@@ -82,7 +95,7 @@ final class StoredFunctions
 			return null;
 		}
 		$candidates = $this->candidates($names);
-		if ($candidates !== [[], []]) {
+		if ($candidates !== null) {
 			return $this->effects[serialize($candidates)] ?? null;
 		}
 		$this->plainQueries[$names] = true;
@@ -93,116 +106,161 @@ final class StoredFunctions
 	{
 		$this->findViews($names->sources);
 		$effect = $this->knownEffect($names);
-		if ($effect === null) {
-			$candidates = $this->candidates($names);
-			$effect = $this->follow(...$candidates);
-			$this->effects = array_slice($this->effects, -self::NAMES_TO_KEEP) + [serialize($candidates) => $effect];
+		$candidates = $this->candidates($names);
+		if ($effect !== null || $candidates === null) {
+			return $effect ?? CallEffect::Reads;
 		}
+		$key = serialize($candidates);
+		if (!$this->isReadable()) {
+			return $this->keep($key, CallEffect::Writes);
+		}
+		[$functions, $views, $schemas] = $candidates;
+		$search = $this->follow($functions, $views, $schemas);
+		if (!$search->isPartial || $search->writes) {
+			return $this->keep($key, $this->conclude($search));
+		}
+		$inAnySchema = fn (): CallEffect => $this->conclude($this->follow($functions, $views, null));
+		if ($search->mayChangePath || $names->mayChangePath) {
+			return $this->keep($key, $inAnySchema());
+		}
+		// The search path can change unnoticed, so a partial search only holds for the query that follows it. Views
+		// without a function are searched everywhere at once, after which the next jobs need no search at all.
+		$this->partialSearches[$key] = ($this->partialSearches[$key] ?? 0) + 1;
+		if ($this->partialSearches[$key] >= self::PARTIAL_SEARCHES || !$search->hasFunction) {
+			$this->inAnySchema[$key] ??= $inAnySchema();
+		}
+		return isset($this->inAnySchema[$key]) ? $this->keep($key, $this->inAnySchema[$key]) : CallEffect::Reads;
+	}
+
+	/** Asks now what effectWithoutSnapshot() cannot ask in the transaction. */
+	public function beforeTransaction(): void
+	{
+		if ($this->asked !== null && !$this->hasFunctions()) {
+			$this->asked = null;
+		}
+	}
+
+	/** For a transaction of MySQL, in which reading any code would take the snapshot. Returns null if it needs any. */
+	public function effectWithoutSnapshot(QueryNames $names): ?CallEffect
+	{
+		if ($this->hasFunctions && $this->candidates($names) === null) {
+			$unknown = self::names($this->unknown($names->sources));
+			$this->addViews($unknown, MySqlCatalogue::possibleViews($this->raw->pdo(), $unknown));
+		}
+		return $this->knownEffect($names);
+	}
+
+	private function keep(string $key, CallEffect $effect): CallEffect
+	{
+		$this->effects = [$key => $effect] + array_slice($this->effects, 0, self::NAMES_TO_KEEP);
 		return $effect;
 	}
 
 	/**
 	 * @param list<string> $functions
 	 * @param list<string> $views
+	 * @param list<string>|null $schemas
 	 */
-	private function follow(array $functions, array $views): CallEffect
+	private function follow(array $functions, array $views, ?array $schemas): Search
 	{
-		if (!$this->isReadable()) {
-			return CallEffect::Writes;
-		}
-		$writes = false;
-		$hasFunction = false;
-		$hasHiddenView = false;
-		$needsCheckFirst = false;
-		$askedFunctions = [];
-		$askedViews = [];
-		while ($functions !== [] || $views !== []) {
-			$askedFunctions = [...$askedFunctions, ...$functions];
-			$askedViews = [...$askedViews, ...$views];
-			$rows = Catalogue::code($this->raw->pdo(), $functions, $views);
-			if ($rows === []) {
+		$search = new Search($schemas);
+		while (([$functions, $views] = $search->next($functions, $views)) !== [[], []]) {
+			[$definitions, $isPartial] = $this->raw->driver === 'mysql'
+				? [MySqlCatalogue::definitions($this->raw->pdo(), $functions, $views), false]
+				: PostgreSqlCatalogue::definitions($this->raw->pdo(), $functions, $views, $search->schemas);
+			$search->isPartial = $search->isPartial || $isPartial;
+			if ($definitions === [] && !$isPartial) {
 				$this->plain += array_fill_keys($functions, true);
 				break;
 			}
 			// No rollback undoes what these write.
-			$needsCheckFirst = $needsCheckFirst || preg_grep('/^(setval$|dblink)/', $functions) !== [];
+			$search->needsCheckFirst = $search->needsCheckFirst || preg_grep('/^(setval$|dblink)/', $functions) !== [];
 			$used = [];
 			$sources = [];
-			foreach ($rows as [$code, $mayWrite, $isView, $database]) {
-				$hasFunction = $hasFunction || !$isView;
-				$hasHiddenView = $hasHiddenView || ($isView && $code === '');
-				$names = $used[] = QueryNames::inCode($code, $this->raw->driver, $database);
+			foreach ($definitions as $definition) {
+				$names = $used[] = $search->add($definition, $this->raw->driver);
 				$sources += $names->sources;
-				$writes = $writes || $names->hasEscapedName
-					|| ($mayWrite && StoredCode::mayWrite($code, $this->raw->driver));
-				$needsCheckFirst = $needsCheckFirst || StoredCode::hindersCheck($code, $this->raw->driver);
 			}
 			$this->findViews($sources);
 			$functions = [];
 			$views = [];
 			foreach ($used as $names) {
-				[$called, $read] = $this->candidates($names);
-				$functions = [...$functions, ...$called];
-				$views = [...$views, ...$read];
+				[$called, $read, $named] = $this->candidates($names) ?? [[], [], []];
+				array_push($functions, ...$called);
+				array_push($views, ...$read);
+				$search->reach($named);
 			}
-			$functions = array_values(array_diff(array_unique($functions), $askedFunctions));
-			$views = array_values(array_diff(array_unique($views), $askedViews));
+		}
+		return $search;
+	}
+
+	private function conclude(Search $search): CallEffect
+	{
+		if ($search->writes) {
+			return $search->needsCheckFirst ? CallEffect::WritesAfterCheck : CallEffect::Writes;
 		}
 		// A view whose code is hidden is harmless if there is no function that it could call.
-		$hasHiddenView = $hasHiddenView && ($this->hasFunctions ??= Catalogue::hasFunctionsOnMySql($this->raw->pdo()));
-		if (!$hasFunction && !$hasHiddenView && !$writes) {
+		if ($search->hasHiddenView && $this->hasFunctions()) {
+			return CallEffect::HiddenView;
+		}
+		if (!$search->hasFunction) {
 			// Spare the next jobs this search, which reads the view of every tenant that has one with such a name.
-			$this->plain += array_fill_keys($askedFunctions, true);
-			foreach ($askedViews as $view) {
+			$this->plain += array_fill_keys($search->functions, true);
+			foreach ($search->views as $view) {
 				unset($this->views[strtolower($view)][$view]);
 			}
 		}
-		return match (true) {
-			!$writes => $hasHiddenView ? CallEffect::HiddenView : CallEffect::Reads,
-			$needsCheckFirst => CallEffect::WritesAfterCheck,
-			default => CallEffect::Writes,
-		};
+		return CallEffect::Reads;
 	}
 
-	/** @return array{list<string>, list<string>} the functions and the views that need a closer look */
-	private function candidates(QueryNames $names): array
+	/**
+	 * @return array{list<string>, list<string>, list<string>, bool}|null the functions and the views that need a closer
+	 *        look, if there are any, the schemas that qualify them, and whether the text may change the search path
+	 */
+	private function candidates(QueryNames $names): ?array
 	{
 		$views = [];
 		foreach ($this->views === [] ? [] : $names->sources as $name => $_) {
 			array_push($views, ...array_values($this->views[strtolower("$name")] ?? []));
 		}
 		$calls = array_diff_key($names->calls, $this->plain);
-		return [$calls === [] ? [] : array_map(strval(...), array_keys($calls)), $views];
-	}
-
-	/** For a transaction of MySQL, in which we cannot ask by name. */
-	public function loadAllViews(): void
-	{
-		if ($this->asked !== null) {
-			$this->addViews(Catalogue::allViewsOfMySql($this->raw->pdo()), isComplete: true);
+		if ($calls === [] && $views === []) {
+			return null;
 		}
+		$qualifiers = array_intersect_key($names->schemas, $calls + array_flip($views));
+		$schemas = array_replace([], ...array_values($qualifiers));
+		return [self::names($calls), $views, self::names($schemas), $names->mayChangePath];
 	}
 
 	/** @param array<string, true> $names */
 	private function findViews(array $names): void
 	{
-		$unknown = $this->unknown($names);
-		if ($unknown !== []) {
-			$list = array_map(strval(...), array_keys($unknown));
-			[$views, $isComplete] = $this->isReadable() ? Catalogue::views($this->raw->pdo(), $list) : [[], true];
-			$this->asked = $unknown + ($this->asked ?? []);
-			$this->addViews($views, $isComplete);
+		$unknown = self::names($this->unknown($names));
+		if ($unknown === []) {
+			return;
+		}
+		[$views, $isComplete] = match (true) {
+			$this->raw->driver === 'mysql' => [MySqlCatalogue::views($this->raw->pdo(), $unknown), false],
+			$this->isReadable() => PostgreSqlCatalogue::views($this->raw->pdo(), $unknown),
+			default => [[], true],
+		};
+		$this->addViews($unknown, $views);
+		if ($isComplete) {
+			$this->asked = null;
 		}
 	}
 
-	/** @param list<string> $views */
-	private function addViews(array $views, bool $isComplete): void
+	/**
+	 * @param list<string> $asked
+	 * @param list<string> $views
+	 */
+	private function addViews(array $asked, array $views): void
 	{
+		foreach ($asked as $name) {
+			$this->asked[$name] = true;
+		}
 		foreach ($views as $view) {
 			$this->views[strtolower($view)][$view] = $view;
-		}
-		if ($isComplete) {
-			$this->asked = null;
 		}
 	}
 
@@ -215,8 +273,24 @@ final class StoredFunctions
 		return $this->asked === null ? [] : array_diff_key($names, $this->asked);
 	}
 
+	/** MySQL hides single rows instead. */
 	private function isReadable(): bool
 	{
-		return $this->isReadable ??= Catalogue::isReadable($this->raw->pdo());
+		return $this->raw->driver === 'mysql'
+			|| ($this->isReadable ??= PostgreSqlCatalogue::isReadable($this->raw->pdo()));
+	}
+
+	private function hasFunctions(): bool
+	{
+		return $this->hasFunctions ??= MySqlCatalogue::hasFunctions($this->raw->pdo());
+	}
+
+	/**
+	 * @param array<true> $set
+	 * @return list<string>
+	 */
+	private static function names(array $set): array
+	{
+		return array_map(strval(...), array_keys($set));
 	}
 }
