@@ -87,8 +87,8 @@ function misses(array $small, array $large): iterable
 				yield "$interface: $growth more $unit in the larger application";
 			}
 		}
-		if ($ours['connections'] > 1) {
-			yield "$interface: more than one connection";
+		if ($ours['connections'] > 2) {
+			yield "$interface: more than two connections";
 		}
 	}
 	['control' => $control, 'this tree' => $ours] = $large['a query with a new list of IDs'];

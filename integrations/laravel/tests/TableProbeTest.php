@@ -15,12 +15,12 @@ use RedisLock\Laravel\Tests\Support\RunTestCase;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\StaleFenceException;
 
-/** The check for the fence table opens no second connection, and is left out where a claim proves the same. */
+/** The check for the fence table leaves no session behind, and is left out where a claim proves the same. */
 final class TableProbeTest extends RunTestCase
 {
 	#[TestWith([false])]
 	#[TestWith([true])]
-	public function testARequestOpensOneConnectionAndProbesOnce(bool $isResolved): void
+	public function testOnlyADefaultFenceOpensASessionForTheCheck(bool $isResolved): void
 	{
 		$this->prepare('mysql');
 		DB::purge();
@@ -28,12 +28,13 @@ final class TableProbeTest extends RunTestCase
 			DB::connection();
 		}
 		$request = static fn () => (new Fenced('counter:1'))->run(static fn () => self::add());
-		// The updates are the probe, the request's write, and the count of its commit.
-		$this->assertSame([1, 3], $this->counted($request, 'Connections', 'Com_update'));
-		$this->assertCounters(1, 0);
+		$this->assertSame([2], $this->counted($request, 'Connections'));
+		DB::purge();
+		$this->assertSame([1], $this->counted(static fn () => self::fenced(self::add(...)), 'Connections'));
+		$this->assertCounters(2, 0);
 	}
 
-	public function testTheSessionOfTheCheckIsFenced(): void
+	public function testTheSessionAfterTheCheckIsFenced(): void
 	{
 		$this->prepare('mysql');
 		DB::purge();

@@ -25,7 +25,6 @@ use RedisLock\Laravel\Support\Reporter;
 use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\Laravel\Writes\OldSnapshot;
 use RedisLock\Laravel\Writes\SideSession;
-use RedisLock\Laravel\Writes\SpareSession;
 use RedisLock\Laravel\Writes\TableAccess;
 use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\SuccessorCheck;
@@ -172,7 +171,6 @@ final class LockedRun
 	public function release(float $minHold): void
 	{
 		try {
-			SpareSession::close();
 			$this->running->reacquisition?->end();
 			$minHold = $this->running->reacquisition?->minHold($minHold) ?? $minHold;
 			if ($this->running->acquiredAt !== null) {

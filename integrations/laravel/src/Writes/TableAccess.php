@@ -12,11 +12,9 @@ use Illuminate\Support\Facades\DB;
 use InvalidArgumentException;
 use PDO;
 use PDOException;
-use PDOStatement;
 use RedisLock\Laravel\Support\DatabaseConnections;
 use RedisLock\Laravel\Support\Environment;
 use RedisLock\Pdo\CannotFenceException;
-use RedisLock\Pdo\Table\RawConnection;
 use ReflectionMethod;
 
 /**
@@ -107,17 +105,7 @@ final class TableAccess
 		}
 		$db = (new ReflectionMethod(DatabaseManager::class, 'makeConnection'))->invoke($manager, $name);
 		try {
-			$connect = $db->getRawPdo();
-			if (!$connect instanceof Closure || in_array($db, DatabaseConnections::open(), true)) {
-				return self::check($db, isByDefault: true);
-			}
-			// Leave no FencedConnection on this session, because it would belong to the wrong connection.
-			$pdo = $db->getPdo();
-			$isUsable = self::canUseTable($db, $pdo);
-			if ($isUsable) {
-				SpareSession::keep($pdo, $connect);
-			}
-			return $isUsable;
+			return self::check($db, isByDefault: true);
 		} catch (CannotFenceException) {
 			return false;
 		} finally {
@@ -126,14 +114,5 @@ final class TableAccess
 				$db->disconnect();
 			}
 		}
-	}
-
-	/** If not, check() has the reason. */
-	private static function canUseTable(Connection $db, mixed $pdo): bool
-	{
-		return $pdo instanceof PDO
-			&& in_array($pdo->getAttribute(PDO::ATTR_DRIVER_NAME), PdoSwitch::DRIVERS, true)
-			&& $pdo->getAttribute(PDO::ATTR_STATEMENT_CLASS)[0] === PDOStatement::class
-			&& TableProbe::obstacle($db, new RawConnection($pdo, Databases::fenceTable($db), '')) === null;
 	}
 }
