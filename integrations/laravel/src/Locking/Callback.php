@@ -8,6 +8,7 @@ use Closure;
 use Illuminate\Database\Connection;
 use LogicException;
 use PDOException;
+use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Support\Callbacks;
 use RedisLock\Common\Support\Printable;
 use RedisLock\FailureException;
@@ -44,23 +45,20 @@ final class Callback
 	/** @param Closure(): float $minHold asked after the callback, which may call holdAtLeast() while it runs */
 	public function run(Terms $terms, Closure $minHold): mixed
 	{
-		self::refuseOpenTransaction($terms->fencedConnections());
-		$caller = new Caller();
-		JobRun::recordWorker($caller);
-		$work = Work::ofCallback($this->label, $this->isRoute);
-		$limit = TimeLimit::ofCallback(app(WorkerTimeout::class));
-		$run = new LockedRun($work, $terms, $caller, $limit, JobLabel::ofCallback($this->label));
-		$hold = 0.0;
-		try {
-			self::acquire($run, $work, $terms);
-			$result = $this->fence($run, $terms);
-			$hold = $minHold();
-			return $result;
-		} catch (Throwable $problem) {
-			throw self::exceptionForCaller($problem, $run, $terms->name);
-		} finally {
-			$run->release($hold);
-		}
+		return $this->lock($terms, self::begin($terms), $minHold, $this(...));
+	}
+
+	/**
+	 * @param non-empty-list<string> $names
+	 * @param Closure(string, float): Terms $termsOf returns the terms for one name, with that wait
+	 * @param Closure(): float $minHold as for run()
+	 */
+	public function runWithList(array $names, float $wait, Closure $termsOf, Closure $minHold): mixed
+	{
+		$caller = self::begin($termsOf($names[0], $wait));
+		$lock = fn (string $name, float $wait, Closure $next, bool $isLast): mixed =>
+			$this->lock($termsOf($name, $wait), $caller, $minHold, $next, $isLast);
+		return (new AllLocks($names, $lock, Busy::is(...)))->run($wait, $this(...));
 	}
 
 	public function __invoke(): mixed
@@ -68,6 +66,33 @@ final class Callback
 		$result = ($this->callback)();
 		Callbacks::refuseGenerator($result);
 		return $result;
+	}
+
+	private static function begin(Terms $terms): Caller
+	{
+		self::refuseOpenTransaction($terms->fencedConnections());
+		$caller = new Caller();
+		JobRun::recordWorker($caller);
+		return $caller;
+	}
+
+	/** @param bool $isLast false if $next only takes the further locks of a list */
+	private function lock(Terms $terms, Caller $caller, Closure $minHold, Closure $next, bool $isLast = true): mixed
+	{
+		$work = Work::ofCallback($this->label, $this->isRoute);
+		$limit = TimeLimit::ofCallback(app(WorkerTimeout::class));
+		$run = new LockedRun($work, $terms, $caller, $limit, JobLabel::ofCallback($this->label));
+		$hold = 0.0;
+		try {
+			self::acquire($run, $work, $terms);
+			$result = $isLast ? $this->fence($run, $terms, $next) : $run->fence($next);
+			$hold = $minHold();
+			return $result;
+		} catch (Throwable $problem) {
+			throw self::exceptionForCaller($problem, $run, $terms->name);
+		} finally {
+			$run->release($hold);
+		}
 	}
 
 	private static function acquire(LockedRun $run, Work $work, Terms $terms): void
@@ -80,15 +105,15 @@ final class Callback
 		throw Busy::ofCallback($terms);
 	}
 
-	private function fence(LockedRun $run, Terms $terms): mixed
+	private function fence(LockedRun $run, Terms $terms, Closure $work): mixed
 	{
 		try {
-			return $run->fence(function () use ($run, $terms): mixed {
+			return $run->fence(static function () use ($run, $terms, $work): mixed {
 				// A callback that asks for fenced writes has no retry, and would pay for the check in each request.
 				if ($terms->fencesByDefault()) {
 					$run->requireTable();
 				}
-				return $this();
+				return $work();
 			});
 		} catch (NotAcquiredException | FailureException $problem) {
 			Callbacks::warnOfInnerLock($this->label, $run->running->claim, $problem, Reporter::warn(...));

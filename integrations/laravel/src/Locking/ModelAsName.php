@@ -18,7 +18,7 @@ use ReflectionFunction;
 final class ModelAsName
 {
 	/** From here to the middleware() method or the controller that has named the lock. */
-	private const DEPTH = 7;
+	private const DEPTH = 9;
 
 	/** Of an array, which can have any size. */
 	private const MAX_MEMBERS = 50;

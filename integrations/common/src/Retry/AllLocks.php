@@ -1,0 +1,113 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Common\Retry;
+
+use Closure;
+use InvalidArgumentException;
+use Throwable;
+
+/**
+ * Takes a list of locks without holding one while it waits long for another. Otherwise, a caller could keep a
+ * stranger's lock busy by means of their own. An object serves one call of run().
+ *
+ * @internal
+ */
+final class AllLocks
+{
+	/** The same as for a lock set. */
+	private const MAX_NAMES = 100;
+
+	/** Seconds that it waits for a further lock after two vain rounds, because busy locks may never be free at once. */
+	private const PATIENCE = 0.25;
+
+	/** The lock that it has asked for last, or null once it has all of them. */
+	private ?string $asked = null;
+
+	/**
+	 * @param non-empty-list<string> $names from sorted()
+	 * @param Closure(string, float, Closure, bool): mixed $lock waits for the lock with that name, and runs the closure
+	 *        under it. Its last argument is true if that closure is the work, and false if it only takes further locks
+	 * @param Closure(Throwable): bool $isBusy whether $lock throws this for a lock that somebody else holds
+	 */
+	public function __construct(
+		private readonly array $names,
+		private readonly Closure $lock,
+		private readonly Closure $isBusy,
+	) {
+	}
+
+	/**
+	 * Checks an application's list, and drops its keys and repetitions. Every "order:…" comes before every "wallet:…",
+	 * and "wallet:9" before "wallet:10". This order must never change, because jobs and other versions take their locks
+	 * in it.
+	 *
+	 * @param array<mixed> $names
+	 * @return non-empty-list<string>
+	 */
+	public static function sorted(array $names): array
+	{
+		$kinds = [];
+		foreach ($names as $name) {
+			if (!is_string($name)) {
+				throw new InvalidArgumentException('A list of locks must contain their names, such as "wallet:7", '
+					. 'but this one contains a value of type ' . get_debug_type($name));
+			}
+			$colon = strrpos($name, ':');
+			$kinds[$name] = $colon === false ? $name : substr($name, 0, $colon);
+		}
+		if ($kinds === [] || count($kinds) > self::MAX_NAMES) {
+			throw new InvalidArgumentException(
+				sprintf('A list of locks must have 1 to %d different names, not %d', self::MAX_NAMES, count($kinds)),
+			);
+		}
+		// PHP has turned a key such as "7" into a number.
+		$sorted = array_map(strval(...), array_keys($kinds));
+		usort($sorted, static fn (string $a, string $b): int =>
+			strcmp($kinds[$a], $kinds[$b]) ?: strlen($a) <=> strlen($b) ?: strcmp($a, $b));
+		return $sorted;
+	}
+
+	/**
+	 * Waits for one lock, and only tries the others. If one of those is busy, it releases all and waits for that one.
+	 *
+	 * @param float $wait seconds for each lock
+	 */
+	public function run(float $wait, Closure $work): mixed
+	{
+		$end = hrtime(true) / 1e9 + $wait * count($this->names);
+		for ($round = 1;; $round++) {
+			$first = $this->asked ?? $this->names[0];
+			$others = array_values(array_diff($this->names, [$first]));
+			try {
+				return $this->nest([$first, ...$others], $wait, $round < 3 ? 0.0 : min($wait, self::PATIENCE), $work);
+			} catch (Throwable $problem) {
+				$wait = min($wait, $end - hrtime(true) / 1e9);
+				if (!($this->isBusy)($problem) || !in_array($this->asked, $others, true) || $wait <= 0) {
+					throw $problem;
+				}
+			}
+		}
+	}
+
+	/** Waits for each lock in turn. This is for a caller whose transaction keeps each lock until its commit. */
+	public function runInOrder(float $wait, Closure $work): mixed
+	{
+		return $this->nest($this->names, $wait, $wait, $work);
+	}
+
+	/** @param non-empty-list<string> $names */
+	private function nest(array $names, float $wait, float $laterWait, Closure $work): mixed
+	{
+		$this->asked = array_shift($names);
+		$next = function () use ($names, $laterWait, $work): mixed {
+			if ($names !== []) {
+				return $this->nest($names, $laterWait, $laterWait, $work);
+			}
+			$this->asked = null;
+			return $work();
+		};
+		return ($this->lock)($this->asked, $wait, $next, $names === []);
+	}
+}
