@@ -161,8 +161,10 @@ final class FencedWrites
 		$job = function () use ($dispatch, $work, $claim, $handler, $stamp, &$isSettled): mixed {
 			$this->readCurrentData($dispatch, $work);
 			$result = $handler($stamp === null ? null : $this->holdBack($stamp, $isSettled));
-			OutdatedEntities::noteEndOfWork();
 			$isSettled = ($result instanceof Envelope && $this->putAside($result, $stamp, $claim)) || $isSettled;
+			if ($claim !== null && !$isSettled) {
+				OutdatedEntities::endWork($claim);
+			}
 			return $result;
 		};
 		$levels = $this->connections->transactionLevels();

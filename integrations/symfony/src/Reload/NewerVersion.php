@@ -8,7 +8,6 @@ use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\Mapping\ClassMetadata;
 use RedisLock\Pdo\Table\Claim;
-use RedisLock\Symfony\Writes\OnceCall;
 use UnitEnum;
 
 /**
@@ -16,7 +15,7 @@ use UnitEnum;
  * assigns a value that the reload has already set, such as the status "paid", Doctrine sees no change and checks no
  * version. This class tells whether a flush may be such a case.
  *
- * An entity that the work has left alone must not fail that flush, which may be the record of a payment.
+ * An entity that the work does not name must not fail that flush, which may be the record of a payment.
  *
  * @internal
  */
@@ -32,9 +31,6 @@ final class NewerVersion
 
 	/** @var array<Closure(): ?Claim> for each handler or callback that names this entity, its claim while it runs */
 	private array $users = [];
-
-	/** Whether such work has ended with unflushed changes, so that its caller's flush takes the place of its own. */
-	public bool $awaitsFlush = false;
 
 	/** @param ClassMetadata<object> $class */
 	public function __construct(public readonly ClassMetadata $class, public readonly object $entity)
@@ -72,9 +68,10 @@ final class NewerVersion
 		}
 	}
 
-	public function isInUse(): bool
+	/** @return list<Claim> those of the running work that names this entity */
+	public function claimsOfUsers(): array
 	{
-		return array_filter($this->users, static fn (Closure $claim): bool => $claim() !== null) !== [];
+		return array_values(array_filter(array_map(static fn (Closure $claim): ?Claim => $claim(), $this->users)));
 	}
 
 	public function isRefreshed(): bool
@@ -82,26 +79,15 @@ final class NewerVersion
 		return $this->class->getFieldValue($this->entity, (string) $this->class->versionField) !== $this->version;
 	}
 
-	/**
-	 * @param array<int, true>|null $linked the entities to which the flush adds a reference. null: it writes nothing
-	 * @param bool $isOwnFlush the work itself flushes, perhaps to claim the entity before it pays
-	 */
-	public function mayHideConflict(?array $linked, bool $isInTransaction, bool $isOwnFlush): bool
+	/** @param array<int, true> $linked the entities to which the flush adds a reference */
+	public function mayHideConflict(array $linked): bool
 	{
 		foreach ($this->strings as $field => $string) {
 			if (!$this->stillHolds($field, $string)) {
 				return true;
 			}
 		}
-		foreach ($this->users as $user) {
-			$claim = $user();
-			// A refusal also rolls back what the work has written with SQL in the open transaction.
-			$hasSql = $isInTransaction && (OnceCall::haveCallbacksWritten() ?? $claim?->hasWritten);
-			if ($claim !== null && ($linked !== null || $hasSql || $isOwnFlush)) {
-				return true;
-			}
-		}
-		return ($this->awaitsFlush && $linked !== null)
+		return $this->claimsOfUsers() !== []
 			|| ($this->hasUntracedValue && isset($linked[spl_object_id($this->entity)]));
 	}
 

@@ -11,7 +11,7 @@ use Doctrine\ORM\Event\PreRemoveEventArgs;
 use Doctrine\ORM\Events;
 use Doctrine\ORM\OptimisticLockException;
 use Doctrine\ORM\UnitOfWork;
-use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
+use RedisLock\Pdo\Table\Claim;
 use WeakMap;
 use WeakReference;
 
@@ -23,6 +23,9 @@ use WeakReference;
  */
 final class OutdatedEntities
 {
+	private const NEWER_VERSION = 'got a newer version before the lock. Call refresh() on the entity at the start of '
+		. 'the callback or the handler, outside once(), and repeat your checks.';
+
 	/** @var WeakMap<EntityManagerInterface, WeakReference<self>>|null an entry ends with its manager */
 	private static ?WeakMap $listeners = null;
 
@@ -66,13 +69,21 @@ final class OutdatedEntities
 		}
 	}
 
-	/** Call it at the end of each handler, while its claim still applies. */
-	public static function noteEndOfWork(): void
+	/**
+	 * Refuses work that may have left a hidden conflict to its caller's flush. Refusing that flush instead would hit
+	 * changes that have nothing to do with the lock. Call it at the end of the work, while its claim still applies.
+	 */
+	public static function endWork(Claim $claim): void
 	{
-		foreach (self::$listeners ?? [] as $manager => $listener) {
-			foreach ($listener->get()->versions ?? [] as $version) {
-				if ($version->isInUse()) {
-					$version->awaitsFlush = Unflushed::in([$manager]) !== [];
+		foreach (self::$listeners ?? [] as $manager => $weak) {
+			$listener = $weak->get();
+			$listener?->dropFinished();
+			foreach ($listener->versions ?? [] as $version) {
+				// A retry would repeat SQL that is already committed.
+				$isCommitted = $claim->hasWritten && !$manager->getConnection()->isTransactionActive();
+				$isUsed = in_array($claim, $version->claimsOfUsers(), true);
+				if ($isUsed && (!$isCommitted || Unflushed::in([$manager]) !== [])) {
+					$listener?->refuse($version->entity, self::NEWER_VERSION);
 				}
 			}
 		}
@@ -125,11 +136,16 @@ final class OutdatedEntities
 		$this->dropFinished();
 		[$entity, $reason] = $this->findDeleted() ?? $this->findNewerVersion() ?? $this->findReadonly() ?? [null, ''];
 		if ($entity !== null) {
-			$class = $this->manager->getClassMetadata($entity::class)->name;
-			// Doctrine already counts the changes as saved, so no second flush may follow.
-			$this->manager->close();
-			throw new OptimisticLockException("Nothing was flushed, because the row of a $class $reason", $entity);
+			$this->refuse($entity, $reason);
 		}
+	}
+
+	private function refuse(object $entity, string $reason): never
+	{
+		$class = $this->manager->getClassMetadata($entity::class)->name;
+		// No later flush may follow. During a flush, Doctrine already counts the changes as saved.
+		$this->manager->close();
+		throw new OptimisticLockException("Nothing was flushed, because the row of a $class $reason", $entity);
 	}
 
 	private static function existing(EntityManagerInterface $manager): ?self
@@ -196,30 +212,13 @@ final class OutdatedEntities
 	/** @return array{object, string}|null */
 	private function findNewerVersion(): ?array
 	{
-		$linked = $this->versions === [] ? null : $this->linkedEntities();
-		$isOwnFlush = $this->versions !== [] && self::isOwnFlush();
+		$linked = $this->versions === [] ? [] : $this->linkedEntities();
 		foreach ($this->versions as $version) {
-			$isInTransaction = $this->manager->getConnection()->isTransactionActive();
-			if ($version->mayHideConflict($linked, $isInTransaction, $isOwnFlush)) {
-				return [$version->entity, 'got a newer version before the lock. Call refresh() on the entity at the '
-					. 'start of the callback or the handler, and repeat your checks.'];
+			if ($version->mayHideConflict($linked)) {
+				return [$version->entity, self::NEWER_VERSION];
 			}
-			$version->awaitsFlush = false;
 		}
 		return null;
-	}
-
-	/** run(), once() and a bus's middleware also flush after work that has only checked its entity. */
-	private static function isOwnFlush(): bool
-	{
-		$frames = debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS);
-		$index = (int) array_search('flush', array_column($frames, 'function'), true);
-		// Skip the manager's decorators.
-		while (($frames[$index + 1]['function'] ?? null) === 'flush') {
-			$index++;
-		}
-		return !str_starts_with($frames[$index]['file'] ?? '', dirname(__DIR__) . DIRECTORY_SEPARATOR)
-			&& !is_a($frames[$index + 1]['class'] ?? '', MiddlewareInterface::class, true);
 	}
 
 	/** @return array{object, string}|null */
@@ -235,16 +234,12 @@ final class OutdatedEntities
 		return null;
 	}
 
-	/** @return array<int, true>|null the entities to which the flush adds a reference. null if it writes nothing */
-	private function linkedEntities(): ?array
+	/** @return array<int, true> the entities to which the flush adds a reference */
+	private function linkedEntities(): array
 	{
 		$unit = $this->manager->getUnitOfWork();
-		$written = $unit->getScheduledEntityInsertions() + $unit->getScheduledEntityUpdates();
-		if ($written === [] && $unit->getScheduledEntityDeletions() === []) {
-			return null;
-		}
 		$linked = [];
-		foreach ($written as $entity) {
+		foreach ($unit->getScheduledEntityInsertions() + $unit->getScheduledEntityUpdates() as $entity) {
 			foreach ($unit->getEntityChangeSet($entity) as $change) {
 				if (is_array($change) && is_object($change[1])) {
 					$linked[spl_object_id($change[1])] = true;

@@ -57,8 +57,8 @@ final class Reloader
 			}
 		}
 		if ($conflicts !== []) {
-			throw new OptimisticLockException(implode(', ', $conflicts) . ' was changed before the lock, and its row '
-				. 'has changed too. Change the entity inside the callback or the handler.', null);
+			$reason = reset($conflicts);
+			throw new OptimisticLockException(implode(', ', array_keys($conflicts, $reason, true)) . " $reason", null);
 		}
 	}
 

@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Tests\Fence;
 
 use Closure;
 use Doctrine\ORM\OptimisticLockException;
+use DomainException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
@@ -68,8 +69,8 @@ final class ReloadVersionTest extends ShapesTestCase
 	public function testAnInvoiceThatRefersToWhatTheLockNamesIsReloadedAndChecked(string $name): void
 	{
 		$this->start();
-		$this->assertSame(State::Paid, $this->fenced(fn () => $this->invoice()->state, $name));
-		$this->assertConflict(fn () => $this->fenced(fn () => $this->pay($this->invoice()), $name));
+		$check = fn () => [$this->assertSame(State::Paid, $this->invoice()->state), $this->pay($this->invoice())];
+		$this->assertConflict(fn () => $this->fenced($check, $name));
 	}
 
 	/** The invoices refer to counter 2. */
@@ -91,11 +92,38 @@ final class ReloadVersionTest extends ShapesTestCase
 		$this->assertConflict(fn () => $this->fenced($claim, 'invoice:A:41'));
 	}
 
-	public function testTheFlushOfABusDoesNotFailAHandlerThatHasOnlyChecked(): void
+	#[TestWith(['run'])]
+	#[TestWith(['once'])]
+	#[TestWith(['handler'])]
+	#[TestWith(['handler', ['doctrine_transaction']])]
+	public function testAClaimThatLeavesNothingToFlushIsRefused(string $way, array $middleware = []): void
 	{
-		$this->start(middleware: ['doctrine_transaction']);
-		$state = $this->app->handle(fn () => $this->invoice()->state, Shop::stamp('invoice:A-41'));
-		$this->assertSame(State::Paid, $state);
+		$this->start(middleware: $middleware);
+		$claim = fn () => $this->invoice()->state = State::Paid;
+		$this->assertConflict(fn () => match ($way) {
+			'run' => $this->fenced($claim, 'invoice:A:41'),
+			'once' => $this->fenced(static fn ($lock) => $lock->once('claim', $claim), 'invoice:A:41'),
+			'handler' => $this->app->handle($claim, Shop::stamp('invoice:A-41')),
+		});
+	}
+
+	public function testTheRefusalEndsWithTheLock(): void
+	{
+		$this->start();
+		$check = fn () => $this->invoice()->state === State::Paid ? throw new DomainException('Paid') : null;
+		$problem = $this->failureOf(fn () => $this->fenced($check, 'invoice:A:41'));
+		$this->assertInstanceOf(DomainException::class, $problem);
+		$this->note('declined');
+		$this->app->entities->flush();
+		$this->assertSame(['declined'], $this->app->notes());
+	}
+
+	public function testAReadOnlyInvoiceNeedsNoRefresh(): void
+	{
+		$this->start();
+		$this->app->entities->getUnitOfWork()->markReadOnly($this->invoice());
+		$this->fenced(fn () => $this->note($this->invoice()->state->value), 'invoice:A:41');
+		$this->assertSame(['paid'], $this->app->notes());
 	}
 
 	public function testANewRowMayReferToAnEntityThatNothingNames(): void
@@ -110,11 +138,10 @@ final class ReloadVersionTest extends ShapesTestCase
 		$this->assertCount(1, $this->app->column('SELECT id FROM shape_instalments'));
 	}
 
-	public function testAPayoutWithSqlIsRolledBackAndACheckInOnceSucceeds(): void
+	public function testAPayoutWithSqlIsRolledBack(): void
 	{
 		$this->start();
 		$invoice = $this->invoice();
-		$this->fenced(fn ($lock) => $lock->once('check', static fn () => $invoice->state === State::Paid));
 		$pay = fn () => [$invoice->state = State::Paid, $this->app->db->insert('notes', ['body' => 'payout'])];
 		$this->assertConflict(fn () => $this->fenced(static fn ($lock) => $lock->once('pay', $pay)));
 	}
@@ -166,17 +193,18 @@ final class ReloadVersionTest extends ShapesTestCase
 	public function testAHandlerThatLeavesTheFlushToItsSenderCannotPayAgain(): void
 	{
 		$this->start();
-		$this->app->handle(fn () => $this->pay($this->invoice()), Shop::stamp('invoice:A-41'));
-		$this->assertConflict($this->app->entities->flush(...));
+		$pay = fn () => $this->pay($this->invoice());
+		$this->assertConflict(fn () => $this->app->handle($pay, Shop::stamp('invoice:A-41')));
 	}
 
-	public function testASenderMayWriteAfterAHandlerThatHasOnlyChecked(): void
+	/** Its sender would repeat the statement. */
+	public function testAHandlerThatHasCommittedSqlIsNotRefusedAndNorIsItsSender(): void
 	{
 		$this->start();
-		$this->app->handle(fn () => $this->invoice()->state === State::Paid, Shop::stamp('invoice:A-41'));
+		$this->app->handle(static fn ($db) => $db->insert('notes', ['body' => 'fee']), Shop::stamp('invoice:A-41'));
 		$this->app->handle(fn () => $this->pay($this->invoice(4)), Shop::stamp('invoice:A-4'));
 		$this->app->entities->flush();
-		$this->assertSame(['payout 4'], $this->app->notes());
+		$this->assertSame(['fee', 'payout 4'], $this->app->notes());
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]
@@ -194,7 +222,12 @@ final class ReloadVersionTest extends ShapesTestCase
 	{
 		$this->start($driver);
 		foreach ([$this->invoice(4), $this->invoice(), $this->invoice(410)] as $invoice) {
-			$this->fenced(fn () => $invoice->state === State::Paid || $this->pay($invoice), "A:$invoice->number");
+			$this->fenced(function () use ($invoice): void {
+				$this->app->entities->refresh($invoice);
+				if ($invoice->state !== State::Paid) {
+					$this->pay($invoice);
+				}
+			}, "A:$invoice->number");
 		}
 		$this->note('done');
 		$this->app->entities->flush();
