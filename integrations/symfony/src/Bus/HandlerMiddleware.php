@@ -9,7 +9,9 @@ use Closure;
 use LogicException;
 use Psr\Log\LoggerInterface;
 use Psr\Log\NullLogger;
+use RedisLock\Symfony\Handling\Batches;
 use RedisLock\Symfony\Handling\Dispatches;
+use RedisLock\Symfony\Handling\Work;
 use RedisLock\Symfony\Messenger\MessageLock;
 use ReflectionFunction;
 use ReflectionParameter;
@@ -18,6 +20,7 @@ use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Handler\HandlerDescriptor;
 use Symfony\Component\Messenger\Handler\HandlersLocator;
 use Symfony\Component\Messenger\Handler\HandlersLocatorInterface;
+use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
@@ -43,10 +46,16 @@ final class HandlerMiddleware implements MiddlewareInterface
 	/** @var WeakMap<HandlerDescriptor, bool> the results of takesLock(), which needs reflection */
 	private WeakMap $takesLock;
 
+	/**
+	 * @param Closure(): Batches $batches
+	 * @param Closure(): MessageBusInterface $bus the one that this middleware belongs to
+	 */
 	public function __construct(
 		private readonly Dispatches $dispatches,
 		private readonly ?LoggerInterface $logger,
+		private readonly Closure $batches,
 		private readonly HandlersLocatorInterface $handlers,
+		private readonly Closure $bus,
 	) {
 		$this->takesLock = new WeakMap();
 	}
@@ -62,6 +71,17 @@ final class HandlerMiddleware implements MiddlewareInterface
 				throw $this->explainMissingLock($envelope, $failure);
 			}
 		}
+		$handled = $this->handleLocked($envelope, $stack, $arguments);
+		$held = Work::waitsInBatch($handled) ? $this->dispatches->current()?->held() : null;
+		if ($held !== null) {
+			($this->batches)()->add($handled, $held, $this->bus);
+		}
+		return $handled;
+	}
+
+	/** @param array<mixed> $arguments the handlers' further arguments, of which the lock is the first */
+	private function handleLocked(Envelope $envelope, StackInterface $stack, array $arguments): Envelope
+	{
 		$handlers = [...$this->handlers->getHandlers($envelope)];
 		$takers = array_filter($handlers, fn ($one): bool => $this->takesLock[$one] ??= self::takesLock($one));
 		$withoutLock = new HandlerArgumentsStamp(array_slice($arguments, 1));

@@ -102,7 +102,7 @@ final class RequeueTest extends FenceTestCase
 		$this->app->queue(new BatchWork(new Work(self::record(...))), new LockStamp('a'));
 		$this->app->queue(new Work(), new LockStamp('a'));
 		Codec::$beforeEncode = static fn () => throw new LogicException('It only decodes.');
-		$this->assertSame([['LogicException', 'handled'], ['done']], [$this->work(), $this->app->notes()]);
+		$this->assertSame([['handled', 'handled'], ['done']], [$this->work(), $this->app->notes()]);
 	}
 
 	public function testARequeuedMessageHasOnlyMessengersStampsAndKeepsItsCount(): void

@@ -1,0 +1,130 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Handling;
+
+use Closure;
+use RedisLock\Symfony\Reload\Unflushed;
+use RedisLock\Symfony\Requeueing\MessageLabel;
+use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Support\Connections;
+use RedisLock\Symfony\Writes\Databases;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
+use Symfony\Component\Messenger\MessageBusInterface;
+use Symfony\Component\Messenger\Stamp\AckStamp;
+use Symfony\Component\Messenger\Stamp\FlushBatchHandlersStamp;
+use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
+use Throwable;
+use WeakMap;
+
+/**
+ * Processes a waiting batch before the worker handles a message that needs one of its locks. A requeue would change
+ * the order, and a shared lock would give one batch two messages that must not run together.
+ *
+ * @internal
+ * @phpstan-type Waiting array{Envelope, HeldLock, Closure(): MessageBusInterface}
+ */
+final class Batches
+{
+	/** @var WeakMap<AckStamp, Waiting> an entry ends when its batch handler drops the message */
+	private WeakMap $waiting;
+
+	/** @param Closure(): ?Databases $databases null without Doctrine */
+	public function __construct(
+		private readonly Requirements $requirements,
+		private readonly Connections $connections,
+		private readonly Closure $databases,
+	) {
+		$this->waiting = new WeakMap();
+	}
+
+	/**
+	 * @param Envelope $envelope as handle_message has returned it
+	 * @param Closure(): MessageBusInterface $bus
+	 */
+	public function add(Envelope $envelope, HeldLock $held, Closure $bus): void
+	{
+		$stamp = $envelope->last(AckStamp::class);
+		if ($stamp !== null) {
+			$this->waiting[$stamp] = [$envelope->withoutAll(AckStamp::class), $held, $bus];
+		}
+	}
+
+	/** Runs before the application's listeners, which may switch to the next message's tenant. */
+	public function onReceived(WorkerMessageReceivedEvent $event): void
+	{
+		$holder = count($this->waiting) === 0 ? null : $this->findHolder($event->getEnvelope());
+		if ($holder === null) {
+			return;
+		}
+		$batch = [];
+		foreach ($this->waiting as $stamp => [$envelope, $held, $bus]) {
+			if ($held->hasFailed === null && self::handlerOf($envelope) === self::handlerOf($holder)) {
+				$batch[] = [$stamp, $envelope, $held, $bus];
+			}
+		}
+		$this->clearEntities(self::process($batch));
+	}
+
+	/** @return Envelope|null the waiting message whose lock this one needs */
+	private function findHolder(Envelope $next): ?Envelope
+	{
+		try {
+			$required = $this->requirements->of($next);
+		} catch (Throwable) {
+			// Here it would end the worker. The middleware gets it too, and fails or postpones the message.
+			return null;
+		}
+		foreach ($required === null || $required->dropIfHeld ? [] : $this->waiting as [$envelope, $held]) {
+			if ($held->hasFailed === null && $held->lock->name === $required?->name) {
+				// A second delivery of the same message must still find its lock held, or it would run twice.
+				return MessageLabel::matches($next, MessageLabel::of($envelope)) ? null : $envelope;
+			}
+		}
+		return null;
+	}
+
+	/**
+	 * Flushes a batch as the worker does. The worker passes the acknowledgements on after its next message.
+	 *
+	 * @param list<array{AckStamp, Envelope, HeldLock, Closure(): MessageBusInterface}> $batch
+	 * @return bool whether a message has failed
+	 */
+	private static function process(array $batch): bool
+	{
+		[$lastStamp, $last, , $bus] = $batch[count($batch) - 1];
+		try {
+			$bus()->dispatch($last->with(new FlushBatchHandlersStamp(true)));
+		} catch (Throwable $problem) {
+			foreach ($batch as [$stamp, $envelope, $held]) {
+				// Like the worker, blame the last message even if it was acknowledged before a commit failed.
+				if ($held->hasFailed === null || ($stamp === $lastStamp && !$held->hasFailed)) {
+					$stamp->ack($envelope->withoutAll(NoAutoAckStamp::class), $problem);
+				}
+			}
+			return true;
+		}
+		return array_filter($batch, static fn (array $one): bool => $one[2]->hasFailed === true) !== [];
+	}
+
+	/** Doctrine only clears its managers after the acknowledgements, which is too late for the next message. */
+	private function clearEntities(bool $hasFailed): void
+	{
+		foreach (($this->databases)()->managers ?? [] as $manager) {
+			if (!$manager->isOpen()) {
+				$this->connections->markStale();
+			} elseif ($hasFailed || Unflushed::changesOfApplication([$manager]) === []) {
+				// Otherwise a listener for the acknowledgements may still flush.
+				$manager->clear();
+			}
+		}
+		$this->connections->refresh();
+	}
+
+	private static function handlerOf(Envelope $envelope): ?object
+	{
+		return $envelope->last(NoAutoAckStamp::class)?->getHandlerDescriptor()->getBatchHandler();
+	}
+}
