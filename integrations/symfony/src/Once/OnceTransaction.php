@@ -174,7 +174,8 @@ final class OnceTransaction
 
 	private function flush(Connection $db): void
 	{
-		$this->guard->flush($this->databases->managersOf($db));
+		$managers = $this->databases->managersOf($db);
+		DecodedColumns::keepNewerValues($managers, fn () => $this->guard->flush($managers));
 	}
 
 	private function undo(Connection $db, OnceCall $call, int $level): void

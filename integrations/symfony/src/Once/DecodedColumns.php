@@ -1,0 +1,137 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Once;
+
+use Closure;
+use Doctrine\DBAL\Platforms\SQLitePlatform;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Events;
+use Doctrine\ORM\Mapping\ClassMetadata;
+use RedisLock\Symfony\Reload\Table;
+use RedisLock\Symfony\Reload\Unflushed;
+
+/**
+ * A postLoad listener that decodes a column makes every flush write the loaded value again. For one flush, this records
+ * the decoded value as the loaded one, if its entity was only read and its row has another value by now.
+ *
+ * It cannot do so in advance and for good, as ConvertedValues does. A listener that encodes the column in preFlush
+ * relies on the original data, and one that fills in a missing value relies on the write.
+ *
+ * @internal
+ */
+final class DecodedColumns
+{
+	/** @var list<array{object, string, mixed, mixed}> entity, field, decoded and original value */
+	private array $replaced = [];
+
+	/** @param list<array{object, array<string, mixed>}> $decoded each entity that was only read, with its values */
+	private function __construct(private readonly EntityManagerInterface $manager, private readonly array $decoded)
+	{
+	}
+
+	/** @param array<EntityManagerInterface> $managers */
+	public static function keepNewerValues(array $managers, Closure $flush): void
+	{
+		$listeners = [];
+		try {
+			foreach ($managers as $manager) {
+				// Search before the flush, because this calls postLoad listeners, which could undo those of preFlush.
+				$decoded = self::find($manager);
+				if ($decoded !== []) {
+					$listener = $listeners[] = new self($manager, $decoded);
+					$manager->getEventManager()->addEventListener(Events::preFlush, $listener);
+				}
+			}
+			$flush();
+		} finally {
+			foreach ($listeners as $listener) {
+				$listener->restore();
+			}
+		}
+	}
+
+	/** Runs after the application's listeners, and skips an entity that they have encoded or changed. */
+	public function preFlush(): void
+	{
+		$unit = $this->manager->getUnitOfWork();
+		foreach ($this->decoded as [$entity, $values]) {
+			if (!$this->manager->contains($entity) || self::differences($this->manager, $entity) !== $values) {
+				continue;
+			}
+			$loaded = array_intersect_key($unit->getOriginalEntityData($entity), $values);
+			foreach ($this->hasRowChanged($entity, $loaded) ? $loaded : [] as $field => $value) {
+				$unit->setOriginalEntityProperty(spl_object_id($entity), $field, $values[$field]);
+				$this->replaced[] = [$entity, $field, $values[$field], $value];
+			}
+		}
+	}
+
+	/** @return list<array{object, array<string, mixed>}> */
+	private static function find(EntityManagerInterface $manager): array
+	{
+		$decoded = [];
+		foreach ($manager->getUnitOfWork()->getIdentityMap() as $root => $entities) {
+			$mayDecode = [];
+			foreach ($manager->getClassMetadata($root)->isReadOnly ? [] : $entities as $entity) {
+				$mayDecode[$entity::class] ??= self::mayDecode($manager, $manager->getClassMetadata($entity::class));
+				$values = $mayDecode[$entity::class] ? self::differences($manager, $entity) : [];
+				if ($values !== [] && Unflushed::loadedValues($manager, $entity, false) === []) {
+					$decoded[] = [$entity, $values];
+				}
+			}
+		}
+		return $decoded;
+	}
+
+	/** @param ClassMetadata<object> $class */
+	private static function mayDecode(EntityManagerInterface $manager, ClassMetadata $class): bool
+	{
+		// The entity's own preFlush listeners would encode the column after ours has run.
+		return Unflushed::hasLoadListener($manager, $class)
+			&& !isset($class->lifecycleCallbacks[Events::preFlush])
+			&& !isset($class->entityListeners[Events::preFlush]);
+	}
+
+	/** @return array<string, mixed> */
+	private static function differences(EntityManagerInterface $manager, object $entity): array
+	{
+		$class = $manager->getClassMetadata($entity::class);
+		$values = [];
+		foreach (Unflushed::fieldsOf($manager, $entity) as $field) {
+			$values[$field] = $class->getFieldValue($entity, $field);
+		}
+		return $values;
+	}
+
+	/**
+	 * Locks the row, as the flush is about to do, so that it cannot change in between.
+	 *
+	 * @param array<string, mixed> $loaded
+	 */
+	private function hasRowChanged(object $entity, array $loaded): bool
+	{
+		$table = Table::ofEntities($this->manager, $this->manager->getClassMetadata($entity::class));
+		$canLock = !$this->manager->getConnection()->getDatabasePlatform() instanceof SQLitePlatform;
+		$row = $table->read([$this->manager->getUnitOfWork()->getEntityIdentifier($entity)], $canLock)[0] ?? null;
+		foreach (array_intersect_key($loaded, $table->columns) as $field => $value) {
+			if ($row !== null && !$table->holds($row, $field, $value)) {
+				return true;
+			}
+		}
+		return false;
+	}
+
+	private function restore(): void
+	{
+		$this->manager->getEventManager()->removeEventListener(Events::preFlush, $this);
+		$unit = $this->manager->getUnitOfWork();
+		foreach ($this->replaced as [$entity, $field, $decoded, $loaded]) {
+			$original = $unit->getOriginalEntityData($entity);
+			if (array_key_exists($field, $original) && $original[$field] === $decoded) {
+				$unit->setOriginalEntityProperty(spl_object_id($entity), $field, $loaded);
+			}
+		}
+	}
+}
