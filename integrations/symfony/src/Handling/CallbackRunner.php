@@ -10,16 +10,17 @@ use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\FailureException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
+use RedisLock\Symfony\Flush\DeferredMessages;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Support\ClosureMiddleware;
 use RuntimeException;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\DelayedMessageHandlingException;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
-use Symfony\Component\Messenger\Middleware\StackInterface;
-use Symfony\Component\Messenger\Middleware\StackMiddleware;
 use Throwable;
 
 /**
@@ -27,7 +28,7 @@ use Throwable;
  *
  * @internal
  */
-final class CallbackRunner implements MiddlewareInterface
+final class CallbackRunner
 {
 	/** @param Closure(): Locker $locker lazy, because a controller may inject Fenced and not call it */
 	public function __construct(
@@ -37,6 +38,7 @@ final class CallbackRunner implements MiddlewareInterface
 		private readonly Dispatches $dispatches,
 		private readonly ?MiddlewareInterface $afterCurrentBus,
 		private readonly ?LoggerInterface $logger,
+		private readonly DeferredMessages $deferred,
 	) {
 	}
 
@@ -55,17 +57,41 @@ final class CallbackRunner implements MiddlewareInterface
 			$work = Work::ofCallback($callback, $label);
 			$this->dispatches->run(null, false, fn (Dispatch $in) => $this->lock($in, $required, $work, $handler));
 		};
-		// Deferred messages must wait for the release, and dispatch_after_current_bus only wraps a middleware.
-		($this->afterCurrentBus ?? $this)->handle(new Envelope($run), new StackMiddleware($this));
+		$this->deferMessagesOf($run, $label);
 		return $result;
 	}
 
-	public function handle(Envelope $envelope, StackInterface $stack): Envelope
+	/** Deferred messages must wait for the release, and dispatch_after_current_bus only wraps a middleware. */
+	private function deferMessagesOf(Closure $run, string $label): void
 	{
-		$run = $envelope->getMessage();
-		assert($run instanceof Closure);
-		$run();
-		return $envelope;
+		if ($this->afterCurrentBus === null) {
+			$run();
+			return;
+		}
+		$problem = null;
+		$attempt = function (Envelope $envelope) use ($run, &$problem): Envelope {
+			$problem = $this->deferred->attempt($run);
+			return $envelope;
+		};
+		try {
+			$this->afterCurrentBus->handle(new Envelope($run), ClosureMiddleware::stack($attempt));
+		} catch (DelayedMessageHandlingException $late) {
+			if ($problem === null) {
+				throw $late;
+			}
+			$this->logger?->error(
+				'Callback {callback} has failed, and so has a message that it deferred: {problem}',
+				Printable::context(['callback' => $label, 'problem' => $late->getMessage(), 'exception' => $late]),
+			);
+		}
+		if ($problem !== null) {
+			try {
+				throw $problem;
+			} finally {
+				// Its trace may hold the closure above, and that circle would keep a connection open.
+				$problem = null;
+			}
+		}
 	}
 
 	/** @param Closure(MessageLock): void $handler */

@@ -3,6 +3,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Once;
 
+use Closure;
+use RedisLock\Symfony\Flush\DeferredMessages;
+use RedisLock\Symfony\Support\ClosureMiddleware;
 use RedisLock\Symfony\Writes\OnceCall;
 use RedisLock\Symfony\Writes\Refusal;
 use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineTransport;
@@ -23,7 +26,8 @@ use Throwable;
  * Decorates dispatch_after_current_bus, and looks after the messages that a once() callback dispatches.
  *
  * A deferred message would wait there beyond the commit of once(). A failure or a kill would then lose it, because the
- * retry skips the callback. Development refuses it. Production keeps it here, and sends it even after a failure.
+ * retry skips the callback. Development refuses it. In production it takes its turn in Symfony's queue, and is also
+ * kept here, so that it is sent even if a failure drops that queue.
  *
  * @internal
  */
@@ -42,16 +46,18 @@ final class OnceMiddleware implements MiddlewareInterface
 
 	private int $deferrals = 0;
 
+	/** @param (Closure(): DeferredMessages)|null $ofCallbacks for the messages that a run() callback defers */
 	public function __construct(
 		private readonly MiddlewareInterface $inner,
 		private readonly ?Deduplication $deduplication = null,
+		private readonly ?Closure $ofCallbacks = null,
 	) {
 	}
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
 		if ($this->around !== null) {
-			return $this->defer($envelope, $stack, $this->around) ? $envelope : $this->pass($envelope, $stack);
+			return $this->defer($envelope, $stack, $this->around) ? $envelope : $this->nest($envelope, $stack);
 		}
 		$this->around = OnceCall::current();
 		try {
@@ -89,6 +95,21 @@ final class OnceMiddleware implements MiddlewareInterface
 		return $exposed === $problems ? $failure : new HandlerFailedException($failure->getEnvelope(), $exposed);
 	}
 
+	private function nest(Envelope $envelope, StackInterface $stack): Envelope
+	{
+		if ($this->ofCallbacks !== null && $envelope->last(DispatchAfterCurrentBusStamp::class) !== null) {
+			$stack = ($this->ofCallbacks)()->watch($stack);
+		}
+		$earlier = $this->deferred;
+		try {
+			return $this->pass($envelope, $stack);
+		} catch (Throwable $problem) {
+			// Symfony has dropped the turns of this dispatch. Its sender may go on, and defer later messages.
+			array_map($this->queue(...), array_keys(array_diff_key($this->deferred, $earlier)));
+			throw $problem;
+		}
+	}
+
 	private function pass(Envelope $envelope, StackInterface $stack): Envelope
 	{
 		$stamp = $envelope->last(DeduplicateStamp::class);
@@ -121,6 +142,7 @@ final class OnceMiddleware implements MiddlewareInterface
 		$key = 'deferred ' . ++$this->deferrals;
 		$this->deferred[$key] = [$envelope, $stack, $call];
 		$call->log->warn($problem);
+		$this->queue($key);
 		$call->afterTransaction($key, function (bool $isCommitted) use ($key): void {
 			if (!$isCommitted) {
 				unset($this->deferred[$key]);
@@ -129,21 +151,46 @@ final class OnceMiddleware implements MiddlewareInterface
 		return true;
 	}
 
+	private function queue(string $key): void
+	{
+		$turn = function (Envelope $due) use ($key): Envelope {
+			if (!isset($this->deferred[$key])) {
+				// Its work was rolled back, or it has had an earlier turn.
+				return $due;
+			}
+			[, $stack, $call] = $this->deferred[$key];
+			unset($this->deferred[$key]);
+			try {
+				return $stack->next()->handle($due, $stack);
+			} catch (Throwable $problem) {
+				self::logFailure($call, $due, $problem);
+				throw $problem;
+			}
+		};
+		$this->inner->handle($this->deferred[$key][0], ClosureMiddleware::stack($turn));
+	}
+
 	/** @return list<Throwable> */
 	private function sendDeferred(): array
 	{
-		[$deferred, $this->deferred] = [$this->deferred, []];
+		$deferred = $this->deferred;
+		$this->deferred = [];
 		$problems = [];
 		foreach ($deferred as [$envelope, $stack, $call]) {
 			try {
 				$this->handle($envelope, $stack);
 			} catch (Throwable $problem) {
 				$problems[] = $problem;
-				// If the handler has failed too, only its own exception is thrown.
-				$call->log->write('error', $envelope->getMessage()::class . ' was deferred inside once(), and has '
-					. 'failed. A retry does not dispatch it again: ' . $problem->getMessage());
+				self::logFailure($call, $envelope, $problem);
 			}
 		}
 		return $problems;
+	}
+
+	/** If the handler has failed too, only its own exception is thrown. */
+	private static function logFailure(OnceCall $call, Envelope $envelope, Throwable $problem): void
+	{
+		$call->log->write('error', $envelope->getMessage()::class . ' was deferred inside once(), and has failed. A '
+			. 'retry does not dispatch it again: ' . $problem->getMessage());
 	}
 }

@@ -72,6 +72,25 @@ final class OnceInProductionTest extends FenceTestCase
 		$this->assertStringContainsString('has a DispatchAfterCurrentBusStamp inside', $this->logged('warning'));
 	}
 
+	#[TestWith([false])]
+	#[TestWith([true])]
+	public function testDeferredMessagesKeepTheirOrder(bool $isInFailedMessage): void
+	{
+		$this->start();
+		$pay = fn () => $this->charge(fn () => $this->defer(fn () => $this->events[] = 'paid'));
+		$inner = new Work(static fn () => [$pay(), throw new DomainException()]);
+		$this->consume(function () use ($isInFailedMessage, $pay, $inner): void {
+			$this->defer(fn () => $this->events[] = 'reserved');
+			if ($isInFailedMessage) {
+				$this->failureOf(fn () => $this->app->dispatch($inner));
+			} else {
+				$pay();
+			}
+			$this->defer(fn () => $this->events[] = 'issued');
+		});
+		$this->assertSame(['charge', 'reserved', 'paid', 'issued'], $this->events);
+	}
+
 	public function testALaterSavepointDoesNotDecideOnADeferredMessage(): void
 	{
 		$this->start(middleware: ['doctrine_transaction']);

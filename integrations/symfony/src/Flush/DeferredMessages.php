@@ -1,0 +1,166 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Flush;
+
+use Closure;
+use Doctrine\ORM\Event\PostFlushEventArgs;
+use Doctrine\ORM\Event\PreFlushEventArgs;
+use Doctrine\ORM\Events;
+use RedisLock\Pdo\Writes\Scope;
+use RedisLock\Symfony\Reload\Unflushed;
+use RedisLock\Symfony\Support\ClosureMiddleware;
+use RedisLock\Symfony\Support\Connections;
+use RedisLock\Symfony\Writes\Databases;
+use RedisLock\Symfony\Writes\DbalFence;
+use RedisLock\Symfony\Writes\TransactionListeners;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Middleware\StackInterface;
+use Throwable;
+
+/**
+ * Decides which deferred messages of a run() callback outlive its exception. run() has no transaction, so part of its
+ * work may be committed. A message counts as announcing what was pending at its dispatch, or else what was written
+ * before it. If there was neither, it announces the first write.
+ *
+ * @internal
+ */
+final class DeferredMessages
+{
+	/** How many entities the dispatches between two flushes may search. Later dispatches assume a change. */
+	private const SEARCH_LIMIT = 20_000;
+
+	private int $running = 0;
+
+	/** @var list<AnnouncedWork> until the outermost callback ends, as are the next two */
+	private array $all = [];
+
+	/** @var array<int, AnnouncedWork> those that await a flush or the first write */
+	private array $unwritten = [];
+
+	/** @var array<int, int> how many entities were searched since the last flush, by unit of work */
+	private array $searched = [];
+
+	public function __construct(private readonly Databases $databases, private readonly Connections $connections)
+	{
+	}
+
+	/** Returns the exception of a call of run(), because Symfony would drop its whole queue if it saw one. */
+	public function attempt(Closure $run): ?Throwable
+	{
+		foreach ($this->databases->managers as $manager) {
+			// It is never removed, because Symfony's event manager crashes if a nested flush removes a listener.
+			$manager->getEventManager()->addEventListener([Events::preFlush, Events::postFlush], $this);
+		}
+		$first = count($this->all);
+		$this->running++;
+		try {
+			$run();
+			return null;
+		} catch (Throwable $problem) {
+			foreach (array_slice($this->all, $first) as $work) {
+				$work->fail();
+				if ($work->idleClaims !== null) {
+					// The first write may be in a transaction that is still open.
+					$this->awaitCommits($work);
+				}
+			}
+			return $problem;
+		} finally {
+			if (--$this->running === 0) {
+				$this->all = $this->unwritten = $this->searched = [];
+			}
+		}
+	}
+
+	/** @return StackInterface the rest of the bus for a message that is being deferred */
+	public function watch(StackInterface $stack): StackInterface
+	{
+		if ($this->running === 0) {
+			return $stack;
+		}
+		$work = $this->all[] = new AnnouncedWork();
+		$this->awaitCommits($work);
+		$this->awaitFlushes($work);
+		$name = $this->databases->names[0];
+		$claims = Scope::claimsOn($name);
+		$work->idleClaims = array_filter(array_column($claims, 'hasWritten')) === [] ? $claims : null;
+		if ($work->flushes !== [] || $work->idleClaims !== null) {
+			$this->unwritten[] = $work;
+			$this->listenersOf($name)->add(self::class, $this->afterTransaction(...));
+		}
+		return ClosureMiddleware::stack(static fn (Envelope $due): Envelope =>
+			$work->mayBeAnnounced() ? $stack->next()->handle($due, $stack) : $due);
+	}
+
+	/** A flush hides its changes from a search before it has saved them. */
+	public function preFlush(PreFlushEventArgs $event): void
+	{
+		if ($this->running > 0) {
+			$this->searched[spl_object_id($event->getObjectManager()->getUnitOfWork())] = self::SEARCH_LIMIT;
+		}
+	}
+
+	/** Runs after the application's listeners, so it also covers the messages that they have dispatched. */
+	public function postFlush(PostFlushEventArgs $event): void
+	{
+		$id = spl_object_id($event->getObjectManager()->getUnitOfWork());
+		unset($this->searched[$id]);
+		foreach ($this->unwritten as $index => $work) {
+			if (isset($work->flushes[$id])) {
+				unset($work->flushes[$id]);
+				$work->idleClaims = null;
+				$this->awaitCommits($work);
+			}
+			if ($work->flushes === [] && $work->idleClaims === null) {
+				unset($this->unwritten[$index]);
+			}
+		}
+	}
+
+	private function afterTransaction(bool $isCommitted): void
+	{
+		foreach ($this->unwritten as $index => $work) {
+			$work->isLost = $work->isLost || !$isCommitted;
+			if ($work->isLost || $work->flushes === []) {
+				unset($this->unwritten[$index]);
+			}
+		}
+	}
+
+	private function awaitCommits(AnnouncedWork $work): void
+	{
+		$open = array_filter($this->connections->transactionLevels());
+		foreach ($this->databases->names as $name) {
+			$db = $this->databases->connection($name);
+			if ($db->isTransactionActive()) {
+				unset($open[spl_object_id($db)]);
+				$work->commits++;
+				$key = spl_object_id($work) . " deferred $work->commits";
+				$this->listenersOf($name)->add($key, $work->endTransaction(...));
+			}
+		}
+		// A connection that is not fenced does not report its commit.
+		$work->isLost = $work->isLost || $open !== [];
+	}
+
+	private function awaitFlushes(AnnouncedWork $work): void
+	{
+		foreach ($this->databases->managers as $manager) {
+			$id = spl_object_id($manager->getUnitOfWork());
+			$searched = $this->searched[$id] ?? 0;
+			if ($searched >= self::SEARCH_LIMIT || Unflushed::in([$manager]) !== []) {
+				$work->flushes[$id] = $manager;
+				$this->searched[$id] = self::SEARCH_LIMIT;
+			} else {
+				$this->searched[$id] = $searched + $manager->getUnitOfWork()->size();
+			}
+		}
+	}
+
+	private function listenersOf(string $name): TransactionListeners
+	{
+		return DbalFence::of($this->databases->connection($name), $name)->listeners ??= new TransactionListeners();
+	}
+}
