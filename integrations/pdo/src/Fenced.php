@@ -4,47 +4,73 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo;
 
+use Closure;
 use Generator;
 use PDO;
 use RedisLock\Client;
 use RedisLock\LockProvider;
 use RedisLock\LostException;
+use RedisLock\Pdo\Connection\Source;
 use RedisLock\Pdo\Lock\Lease;
+use RedisLock\Pdo\Sql\Sql;
 use RedisLock\Pdo\Table\Atomic;
 use RedisLock\Pdo\Table\FencedTransaction;
-use RedisLock\Pdo\Table\FenceTable;
 use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Table\OnceCallback;
+use RedisLock\Pdo\Table\Transactions;
 use RedisLock\Pdo\Writes\PlainOnce;
+use RedisLock\Testing\FakeClient;
+use Throwable;
 
 /** Runs work under a renewed lock, in a transaction that only commits if nobody else has taken that lock. */
 final class Fenced
 {
 	private const RENEW_FOR = 3600.0;
 
-	private const HOW_TO_CREATE = 'create it once with RedisLock\Pdo\Schema::create()';
+	private Transactions $transactions;
 
-	private readonly FenceTable $table;
-
-	private readonly FencedTransaction $transaction;
-
-	/** That of the callback which is running. */
-	private ?Lease $lease = null;
+	/** @var array{FencedTransaction, Lease}|null those of the callback or generator which is running */
+	private ?array $running = null;
 
 	/**
+	 * @param PDO $pdo the object that the callbacks use. If it belongs to a database layer, pass that layer to on()
 	 * @param float $ttl seconds for which a worker that dies keeps its locks
 	 * @param float|null $renewFor seconds after which a worker that hangs loses its locks. null means an hour, or no
 	 *        renewal with the polyfill, which would use that hour as the TTL
 	 */
 	public function __construct(
-		private readonly PDO $pdo,
+		PDO $pdo,
 		private readonly LockProvider $client = new Client(),
 		private readonly float $ttl = 30.0,
 		private readonly ?float $renewFor = null,
 		string $table = FenceGuard::DEFAULT_TABLE,
 	) {
-		$this->table = new FenceTable($pdo, $table, self::HOW_TO_CREATE);
-		$this->transaction = new FencedTransaction($this->table);
+		$this->transactions = new Transactions(Source::sharedWithCallbacks($pdo), Sql::validTable($table));
+	}
+
+	/**
+	 * Works like the constructor, for any kind of connection. It does not connect before the first call.
+	 *
+	 * @param object $db the object that the callbacks use: a PDO or mysqli object, a connection of Doctrine DBAL or
+	 *        Eloquent, or a Wrapper
+	 * @throws \TypeError for any other object, such as WordPress's wpdb
+	 */
+	public static function on(
+		object $db,
+		LockProvider $client = new Client(),
+		float $ttl = 30.0,
+		?float $renewFor = null,
+		string $table = FenceGuard::DEFAULT_TABLE,
+	): self {
+		// The constructor takes only PDO, so that a container can autowire it. A layer may not have connected yet.
+		$placeholder = new class extends PDO {
+			public function __construct()
+			{
+			}
+		};
+		$fenced = new self($placeholder, $client, $ttl, $renewFor, $table);
+		$fenced->transactions = new Transactions(Source::sharedWithCallbacks($db), $table);
+		return $fenced;
 	}
 
 	/**
@@ -58,14 +84,18 @@ final class Fenced
 	 * @throws StaleFenceException if somebody else has taken a lock. The transaction has been rolled back
 	 * @throws NotInTransactionException if the callback has tried to end the transaction
 	 * @throws CannotFenceException if a transaction is already open, or the fence table is missing
-	 * @throws \PDOException if the database fails. If the connection was lost, the work may have been committed
+	 * @throws AfterCommitException if the work is stored, and a hook of the database layer has failed to use a lock
+	 * @throws \PDOException if the database fails, or else the exception of mysqli or of the layer. If the connection
+	 *         was lost, the work may have been committed
 	 */
 	public function run(string|array $names, callable $callback, float $wait = 2.0): mixed
 	{
 		$results = [];
-		$this->each($names, [null], static function () use ($callback, &$results): mixed {
-			return $results[] = $callback();
-		}, $wait);
+		$work = static function () use ($callback, &$results): void {
+			$results[] = OnceCallback::refuseGenerator($callback());
+		};
+		// A hook that follows the commit may need the same locks.
+		$this->hold($names, $wait, fn (Lease $lease) => $this->commit($lease, $work, $lease->release(...)));
 		return $results[0];
 	}
 
@@ -76,28 +106,22 @@ final class Fenced
 	 * @template TKey
 	 * @template TItem
 	 * @param string|list<string> $names
-	 * @param iterable<TKey, TItem> $items the code after a generator's yield runs in the transaction of that item
+	 * @param iterable<TKey, TItem> $items the code after a yield runs in its own transaction, after that item's commit
 	 * @param callable(TItem, TKey): mixed $callback
 	 * @param-immediately-invoked-callable $callback
 	 */
 	public function each(string|array $names, iterable $items, callable $callback, float $wait = 2.0): void
 	{
-		$this->transaction->refuseOpen();
-		$renewFor = $this->renewFor ?? (extension_loaded('redislock') ? max(self::RENEW_FOR, $this->ttl) : 0.0);
-		$locks = $this->client->locks((array) $names, $this->ttl, $renewFor);
-		$items = (static fn (): Generator => yield from $items)();
-		$isCommitted = false;
-		try {
-			$locks->synchronized(function (array $fences) use ($locks, $items, $callback, &$isCommitted): void {
-				$this->commitAll(new Lease($this->client, $locks, $fences, $this->ttl), $items, $callback);
-				$isCommitted = true;
-			}, $wait);
-		} catch (LostException $lost) {
-			// The database has accepted the work, so reporting the loss would only get that work repeated.
-			if (!$isCommitted) {
-				throw $lost;
+		$this->hold($names, $wait, function (Lease $lease) use ($items, $callback): void {
+			$cursor = (static fn (): Generator => yield from $items)();
+			$work = static fn () => OnceCallback::refuseGenerator($callback($cursor->current(), $cursor->key()));
+			$advance = is_array($items)
+				? static fn (Closure $move) => $move()
+				: fn (Closure $move) => $this->advance($lease, $move);
+			for ($advance($cursor->valid(...)); $cursor->valid(); $advance($cursor->next(...))) {
+				$this->commit($lease, $work);
 			}
-		}
+		});
 	}
 
 	/**
@@ -112,37 +136,85 @@ final class Fenced
 	 */
 	public function once(string $id, callable $callback): bool
 	{
-		if ($this->lease === null) {
+		if ($this->running === null) {
 			throw new CannotFenceException('once() needs a lock, so call it inside the callback of run() or each()');
 		}
-		$raw = $this->table->raw;
-		if (!$raw->inTransaction()) {
+		[$transaction, $lease] = $this->running;
+		$raw = $transaction->raw;
+		// On mysqli, the savepoint finds that out without a further round trip.
+		if (!$raw->isMysqli && !$raw->inTransaction()) {
 			throw new NotInTransactionException(Atomic::ENDED);
 		}
-		$row = new IdRow($id, $this->lease->claims[0]->fence);
-		return Atomic::run($raw, static fn (): bool => PlainOnce::run($raw, $row, $callback));
+		$row = new IdRow($id, $lease->claims[0]->fence);
+		return Atomic::runInOpen($raw, static fn (): bool => PlainOnce::run($raw, $row, $callback));
 	}
 
-	/** @param Generator<mixed, mixed> $items */
-	private function commitAll(Lease $lease, Generator $items, callable $callback): void
+	/**
+	 * @param string|list<string> $names
+	 * @param Closure(Lease): void $commitAll
+	 */
+	private function hold(string|array $names, float $wait, Closure $commitAll): void
 	{
-		// Advance the items inside the transaction, because a generator may read and write too.
-		$step = function () use ($lease, $items, $callback): void {
-			$this->lease = $lease;
+		if ($this->running !== null) {
+			throw new CannotFenceException(FencedTransaction::OPEN);
+		}
+		$this->transactions->refuseOpen();
+		$renews = extension_loaded('redislock') || $this->client instanceof FakeClient;
+		$renewFor = $this->renewFor ?? ($renews ? max(self::RENEW_FOR, $this->ttl) : 0.0);
+		$locks = $this->client->locks((array) $names, $this->ttl, $renewFor);
+		$isCommitted = false;
+		try {
+			$locks->synchronized(function (array $fences) use ($locks, $commitAll, &$isCommitted): void {
+				$commitAll(new Lease($this->client, $locks, $fences, $this->ttl));
+				$isCommitted = true;
+			}, $wait);
+		} catch (LostException $lost) {
+			// The database has accepted the work, so reporting the loss would only get that work repeated.
+			if (!$isCommitted) {
+				throw $lost;
+			}
+		}
+	}
+
+	/** @param Closure(FencedTransaction): mixed $work */
+	private function commit(Lease $lease, Closure $work, ?Closure $afterCommit = null): void
+	{
+		if ($lease->isClaimed) {
+			$lease->extend();
+		}
+		$this->transactions->run($lease->claims, function (FencedTransaction $transaction) use ($lease, $work): void {
+			$lease->isClaimed = true;
+			$this->running = [$transaction, $lease];
 			try {
-				if ($items->valid()) {
-					OnceCallback::refuseGenerator($callback($items->current(), $items->key()));
-					$items->next();
-				}
+				$work($transaction);
 			} finally {
-				$this->lease = null;
+				$this->running = null;
 			}
 			$lease->refuseIfTaken();
-		};
-		$this->transaction->run($lease->claims, $step, claimsFirst: true);
-		while ($items->valid()) {
-			$lease->extend();
-			$this->transaction->run($lease->claims, $step, claimsFirst: false);
+		}, !$lease->isClaimed, $afterCommit);
+	}
+
+	/**
+	 * Resumes a generator in a transaction of its own, because it may read and write too. That transaction commits even
+	 * if the generator throws. Its note that the previous item is done would otherwise be lost, and the item repeated.
+	 */
+	private function advance(Lease $lease, Closure $move): void
+	{
+		$problems = [];
+		try {
+			$this->commit($lease, static function (FencedTransaction $transaction) use ($move, &$problems): void {
+				try {
+					$move();
+				} catch (Throwable $problem) {
+					$problems[] = $transaction->isRefusedCommit($problem) ? throw $problem : $problem;
+				}
+			});
+		} catch (NotInTransactionException $ended) {
+			// If the generator has thrown, its error has ended the transaction.
+			$problems[] = $ended;
+		}
+		if ($problems !== []) {
+			throw $problems[0];
 		}
 	}
 }

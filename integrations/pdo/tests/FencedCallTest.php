@@ -6,6 +6,7 @@ namespace RedisLock\Pdo\Tests;
 
 use DomainException;
 use LogicException;
+use PDOException;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use RedisLock\FailureException;
@@ -13,8 +14,10 @@ use RedisLock\NotAcquiredException;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Fenced;
 use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
+use RedisLock\Pdo\Tests\Support\Locks;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Writes\UnfinishedException;
 use ValueError;
@@ -137,7 +140,53 @@ final class FencedCallTest extends FencedCallTestCase
 		};
 		$import = fn () => $this->fenced->each('a', $items(), fn (int $amount) => $this->add($amount));
 		$this->assertThrows(DomainException::class, 'broken file', $import);
-		$this->assertUsableWith(11);
+		$this->assertUsableWith(23);
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testAnItemCommitsBeforeItsGeneratorGoesOnAndIsNeverRepeated(string $driver): void
+	{
+		$this->open($driver);
+		$seen = [];
+		$due = function () use (&$seen) {
+			$done = $this->pdo->query('SELECT value FROM writes WHERE id = 2')->fetchAll()[0][0];
+			foreach (array_slice([1, 2, 4], $done) as $amount) {
+				yield $amount;
+				$seen[] = $this->stored();
+				$this->pdo->exec('UPDATE writes SET value = value + 1 WHERE id = 2');
+			}
+		};
+		$pay = fn (int $amount) => $this->add($amount) > 3 ? throw new DomainException('declined') : null;
+		$this->assertThrows(DomainException::class, 'declined', fn () => $this->fenced->each('a', $due(), $pay));
+		$this->assertThrows(DomainException::class, 'declined', fn () => $this->fenced->each('a', $due(), $pay));
+		$this->assertSame([1, 3], $seen);
+		$this->assertUsableWith(3);
+	}
+
+	#[DataProvider('serversThatRefuseCommits')]
+	public function testAGeneratorsWritesAreFencedAndItsOwnErrorIsReported(string $driver): void
+	{
+		$this->open($driver);
+		$ends = [
+			[StaleFenceException::class, 'stale', fn () => $this->add(between: $this->takeOver(...))],
+			[NotInTransactionException::class, 'rolled back', fn () => [$this->add(), $this->pdo->exec('COMMIT')]],
+			[PDOException::class, 'none', fn () => $this->pdo->exec('DELETE FROM none')],
+		];
+		foreach ($ends as [$class, $text, $end]) {
+			$items = (static fn () => [yield 10, $end()])();
+			$import = fn () => $this->fenced->each('a', $items, fn (int $amount) => $this->add($amount));
+			$this->assertThrows($class, $text, $import);
+		}
+		$this->assertUsableWith(130);
+	}
+
+	public function testTheFakeLosesItsLockWithOrWithoutTheExtension(): void
+	{
+		$this->open('sqlite');
+		$fake = Locks::fake();
+		$work = fn () => [$this->add(), $fake->forceRelease('a'), $fake->advance(10.0)];
+		$this->assertThrows(StaleFenceException::class, '', fn () => (new Fenced($this->pdo, $fake))->run('a', $work));
+		$this->assertSame(0, $this->stored());
 	}
 
 	#[DataProviderExternal(Server::class, 'all')]

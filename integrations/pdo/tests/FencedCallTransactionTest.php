@@ -121,23 +121,14 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 	public function testADeadlockRollsBackOnMySql(bool $isSwallowed): void
 	{
 		$this->open('mysql');
-		$other = new mysqli(...$this->mysqliArguments());
-		$work = function () use ($other, $isSwallowed): void {
+		$work = function () use ($isSwallowed): void {
 			$this->add();
-			// The server rolls back the transaction that has written less.
-			$other->begin_transaction();
-			$other->query('INSERT INTO writes VALUES (3, 0), (4, 0), (5, 0), (6, 0), (7, 0), (8, 0), (9, 0)');
-			$other->query('UPDATE writes SET value = 1 WHERE id = 2');
-			$other->query('UPDATE writes SET value = 1 WHERE id = 1', MYSQLI_ASYNC);
 			try {
-				$this->pdo->exec('UPDATE writes SET value = 2 WHERE id = 2');
+				$this->meetDeadlock();
 			} catch (PDOException $deadlock) {
 				if (!$isSwallowed) {
 					throw $deadlock;
 				}
-			} finally {
-				$other->reap_async_query();
-				$other->rollback();
 			}
 			// Only an XA transaction outlasts a deadlock. On MySQL, this write would commit by itself.
 			if (isset(self::serversThatRefuseCommits()['mysql'])) {
@@ -184,6 +175,37 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 		$this->assertFalse($this->pdo->inTransaction());
 	}
 
+	public function testOutsideXaALevelForOneTransactionReachesTheCallbackOnMySql(): void
+	{
+		$this->open('mysql', [PDO::ATTR_PERSISTENT => true]);
+		$this->assertKeepsLevel($this->pdo->exec(...), fn (string $sql) => $this->pdo->query($sql)->fetchAll());
+	}
+
+	public function testOnceDoesNotBeginAfterADeadlockOnMySql(): void
+	{
+		$this->open('mysql', [PDO::ATTR_PERSISTENT => true]);
+		$work = function (): void {
+			$this->add();
+			$this->assertThrows(PDOException::class, 'Deadlock', $this->meetDeadlock(...));
+			$this->fenced->once('id', fn () => $this->add(50));
+		};
+		$this->assertThrows(NotInTransactionException::class, 'has ended', fn () => $this->fenced->run('a', $work));
+		$this->assertUsableWith(0);
+	}
+
+	public function testUnrelatedCallsCommitAtSerializableWhileTheTableIsSmall(): void
+	{
+		$this->open('pgsql');
+		$this->pdo->exec('ANALYZE redislock_fences');
+		$pdo = $this->server->connect();
+		$other = new Fenced($pdo, $this->redis->client());
+		foreach ([$this->pdo, $pdo] as $session) {
+			$session->exec("SET default_transaction_isolation = 'serializable'");
+		}
+		$overlap = fn () => $this->assertTrue($other->run('b', fn () => $other->once('second', fn () => null)));
+		$this->assertTrue($this->fenced->run('a', fn () => $this->fenced->once('first', $overlap)));
+	}
+
 	public function testAnUnreadResultDoesNotLetTheNextCallCommitTheFailedOne(): void
 	{
 		$this->open('mysql', [Server::mySqlAttribute('USE_BUFFERED_QUERY') => false]);
@@ -197,6 +219,22 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 		$next = fn () => $this->fenced->run('a', $this->add(...));
 		$this->assertThrows(CannotFenceException::class, 'closeCursor()', $next);
 		$this->assertUsableWith(0);
+	}
+
+	/** Call this after a write of the first row. The server rolls back the transaction that has written less. */
+	private function meetDeadlock(): void
+	{
+		$other = new mysqli(...$this->mysqliArguments());
+		$other->begin_transaction();
+		$other->query('INSERT INTO writes VALUES (' . implode(', 0), (', range(3, 30)) . ', 0)');
+		$other->query('UPDATE writes SET value = 1 WHERE id = 2');
+		$other->query('UPDATE writes SET value = 1 WHERE id = 1', MYSQLI_ASYNC);
+		try {
+			$this->pdo->exec('UPDATE writes SET value = 2 WHERE id = 2');
+		} finally {
+			$other->reap_async_query();
+			$other->rollback();
+		}
 	}
 
 	private function mysqliArguments(): array

@@ -24,6 +24,9 @@ final class Lease
 	/** @var list<Claim> */
 	public readonly array $claims;
 
+	/** Whether a transaction has recorded the claims. */
+	public bool $isClaimed = false;
+
 	private float $pauseEnds = 0.0;
 
 	/** @param array<array-key, int> $fences by lock name */
@@ -62,6 +65,11 @@ final class Lease
 		if ($this->locks->isHeld() && $this->locks->remaining() < $this->ttl / 2) {
 			$this->tryRedis($this->locks->renew(...));
 		}
+	}
+
+	public function release(): void
+	{
+		$this->tryRedis($this->locks->release(...));
 	}
 
 	private function tryRedis(Closure $call): void

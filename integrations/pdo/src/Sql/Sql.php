@@ -46,6 +46,9 @@ final class Sql
 	 */
 	public static function rows(PDO $pdo, string $sql): array
 	{
+		if ($pdo instanceof MysqliPdo) {
+			return $pdo->rows($sql) ?? throw self::error($pdo->errorInfo());
+		}
 		if (self::mayStream($pdo)) {
 			return self::rowsDespiteStreaming($pdo, $sql);
 		}

@@ -54,8 +54,41 @@ final class Atomic
 	{
 		self::endLeftOpen($raw);
 		return $raw->inTransaction()
-			? self::withSavepoint(static fn (string $savepoint): bool => self::inSavepoint($raw, $savepoint, $work))
+			? self::runInOpen($raw, $work)
 			: self::runInOwn($raw, $raw->dialect->boundaries(), $raw->send(...), $work);
+	}
+
+	/** @param Closure(): bool $work */
+	public static function runInOpen(RawConnection $raw, Closure $work): bool
+	{
+		return self::withSavepoint(static fn (string $savepoint): bool => self::inSavepoint($raw, $savepoint, $work));
+	}
+
+	/**
+	 * As runInOwn(), but a database layer begins and commits, so the boundaries do neither.
+	 *
+	 * @param Closure(list<string>): mixed $begin
+	 * @param Closure(): void $work
+	 */
+	public static function runInLayer(
+		RawConnection $raw,
+		LayerTransaction $layer,
+		Boundaries $boundaries,
+		Closure $begin,
+		Closure $work,
+	): void {
+		self::withSavepoint(static function (string $savepoint) use ($raw, $layer, $boundaries, $begin, $work): void {
+			try {
+				$layer->run(static function () use ($raw, $savepoint, $boundaries, $begin, $work): void {
+					$begin([...$boundaries->begin, $savepoint]);
+					$work();
+					self::end($raw, ["RELEASE $savepoint", ...$boundaries->commit]);
+				});
+			} catch (Throwable $problem) {
+				self::confirmRollback($raw, $savepoint, $boundaries);
+				throw $problem;
+			}
+		});
 	}
 
 	/**
@@ -106,11 +139,7 @@ final class Atomic
 		Closure $begin,
 		Closure $work,
 	): mixed {
-		$rollBack = static function () use ($raw, $boundaries): void {
-			foreach ($boundaries->rollback as $statement) {
-				$raw->sendIfPossible([$statement]);
-			}
-		};
+		$rollBack = static fn () => self::rollBack($raw, $boundaries);
 		try {
 			$begin([...$boundaries->begin, $savepoint]);
 			$result = OnExit::guard($work, $rollBack);
@@ -118,15 +147,27 @@ final class Atomic
 			return $result;
 		} catch (Throwable $problem) {
 			$rollBack();
-			if ($raw->driver === 'mysql' && $raw->pdo()->inTransaction()) {
-				// Try again. Galera can answer ROLLBACK with a conflict, and PDO then reports an open transaction until
-				// a statement succeeds.
-				$rollBack();
-				// That fails too while a result is unread, so let the next call look for the transaction.
-				self::$leftOpen ??= new WeakMap();
-				self::$leftOpen[$raw->pdo()] = ["RELEASE $savepoint", ...$boundaries->rollback];
-			}
+			self::confirmRollback($raw, $savepoint, $boundaries);
 			throw $problem;
+		}
+	}
+
+	private static function rollBack(RawConnection $raw, Boundaries $boundaries): void
+	{
+		foreach ($boundaries->rollback as $statement) {
+			$raw->sendIfPossible([$statement]);
+		}
+	}
+
+	private static function confirmRollback(RawConnection $raw, string $savepoint, Boundaries $boundaries): void
+	{
+		if ($raw->driver === 'mysql' && $raw->reportsTransaction()) {
+			// Try again. Galera can answer ROLLBACK with a conflict, and PDO then reports an open transaction until
+			// a statement succeeds.
+			self::rollBack($raw, $boundaries);
+			// That fails too while a result is unread, so let the next call look for the transaction.
+			self::$leftOpen ??= new WeakMap();
+			self::$leftOpen[$raw->pdo()] = ["RELEASE $savepoint", ...$boundaries->rollback];
 		}
 	}
 
@@ -169,11 +210,20 @@ final class Atomic
 	private static function inSavepoint(RawConnection $raw, string $savepoint, Closure $work): bool
 	{
 		try {
-			$raw->send([$savepoint]);
+			if ($raw->isMysqli) {
+				// The RELEASE fails outside a transaction, which saves us the question.
+				self::end($raw, [$savepoint, "RELEASE $savepoint", $savepoint]);
+			} else {
+				$raw->send([$savepoint]);
+			}
 		} catch (PDOException $problem) {
 			throw $raw->mayStream && ($problem->errorInfo[0] ?? null) === '25P01'
 				? new CannotFenceException(self::STREAMING, 0, $problem)
 				: $problem;
+		}
+		// After a deadlock on MySQL, PDO reports a transaction until a statement like that above succeeds.
+		if ($raw->driver === 'mysql' && !$raw->isMysqli && !$raw->inTransaction()) {
+			throw new NotInTransactionException(self::ENDED);
 		}
 		try {
 			$undo = ["ROLLBACK TO $savepoint", "RELEASE $savepoint"];

@@ -55,6 +55,22 @@ final class Checks
 	}
 
 	/**
+	 * As ofCommit(), for claims that have neither a tenant nor another transaction.
+	 *
+	 * @param array<Claim> $claims
+	 * @return list<string>
+	 */
+	public function ofPlainCall(array $claims): array
+	{
+		if ($this->raw->driver !== 'pgsql') {
+			return $this->ofCommit($claims);
+		}
+		[$before, $after] = $this->raw->switchOfRole(isCheck: true);
+		$check = fn (Claim $claim): string => $this->dialect->assertionAsWriter($claim->resource, $claim->fence);
+		return [...$before, ...array_map($check, Claim::sorted($claims)), ...$after];
+	}
+
+	/**
 	 * @param array<Claim> $claims
 	 * @param list<string> $then statements that follow in the same message
 	 * @param bool $counts whether this check counts the commit

@@ -66,16 +66,17 @@ final class FenceTable
 	 * @param array<Claim> $claims
 	 * @param bool $thenBegin as for Dialect::aroundClaim()
 	 * @param list<string> $then statements that follow, in the same message unless a replica must catch up first
+	 * @param bool $hasBegun an empty transaction is open. On MariaDB, a new one would lack its SET TRANSACTION
 	 */
-	public function claim(array $claims, bool $thenBegin, array $then = []): void
+	public function claim(array $claims, bool $thenBegin, array $then = [], bool $hasBegun = false): void
 	{
 		$this->raw->forgetRole();
 		$this->raw->route();
 		[$begin, $end] = $this->dialect->aroundClaim($thenBegin && !$this->raw->hasReplica());
 		$end = [...$end, ...($this->raw->hasReplica() ? [] : $then)];
 		$stored = $this->storedBefore($claims);
-		$send = function (bool $short, bool $again) use ($claims, $stored, $begin, $end): void {
-			if ($again && $this->dialect::SURVIVES_ASSERTION) {
+		$send = function (bool $short, bool $again) use ($claims, $stored, $begin, $end, &$hasBegun): void {
+			if ($hasBegun || ($again && $this->dialect::SURVIVES_ASSERTION)) {
 				// Stay in the transaction, because a new one on MySQL would lack the caller's SET TRANSACTION.
 				$begin = [];
 			} elseif ($again) {
@@ -89,6 +90,7 @@ final class FenceTable
 				break;
 			} catch (Throwable $problem) {
 				$this->raw->rollBack(isOurs: true);
+				$hasBegun = false;
 				$isConflict = $problem instanceof PDOException && $this->dialect->isConflict($problem);
 				if (!$isConflict || $attempt === self::CLAIM_ATTEMPTS) {
 					throw $this->raw->missingOr($this->reader->refusalOr($problem, $claims, $stored));

@@ -5,11 +5,16 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Table;
 
 use Closure;
+use mysqli_driver;
+use mysqli_sql_exception;
 use PDO;
 use PDOException;
 use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Connection\Layer;
 use RedisLock\Pdo\Dialect\Boundaries;
 use RedisLock\Pdo\NotInTransactionException;
+use RedisLock\Pdo\Sql\MysqliPdo;
+use RedisLock\Pdo\Sql\Sql;
 use Throwable;
 
 /**
@@ -23,7 +28,7 @@ use Throwable;
  */
 final class FencedTransaction
 {
-	private const OPEN = 'run() and each() begin their own transactions, so call them outside of one. '
+	public const OPEN = 'run() and each() begin their own transactions, so call them outside of one. '
 		. 'To hold several locks, pass all their names to one call';
 
 	private const REFUSED = 'The callback has tried to end its transaction, so the transaction was rolled back. Remove '
@@ -34,12 +39,18 @@ final class FencedTransaction
 		. 'this connection writes would be stored, so connect again. To prevent this, call closeCursor() in a finally '
 		. 'block of the callback, and let a generator for each() stream its rows from a second connection';
 
-	private const LOST = 'The database connection is lost. Connect again, and create a new Fenced with the new PDO '
-		. 'object. If it was lost during a commit, that work may be stored, so only repeat work that uses once()';
+	private const NESTED = 'The callback is already in a transaction. Remove its beginTransaction(). If a database '
+		. 'layer makes that call, pass the layer to Fenced::on() instead of its PDO object';
 
-	private readonly RawConnection $raw;
+	private const LOST = 'The database connection is lost. %s. If it was lost during a commit, that work may be '
+		. 'stored, so only repeat work that uses once()';
 
-	public function __construct(private readonly FenceTable $table)
+	private const CONNECT_AGAIN = 'Connect again, and create a new Fenced with the new connection';
+
+	public readonly RawConnection $raw;
+
+	/** @param Layer|null $layer begins and commits. Without one, we do */
+	public function __construct(private readonly FenceTable $table, private readonly ?Layer $layer)
 	{
 		$this->raw = $table->raw;
 	}
@@ -47,14 +58,61 @@ final class FencedTransaction
 	/** @throws CannotFenceException if a transaction is open, which would outlast the lock */
 	public function refuseOpen(): void
 	{
+		// A layer's own count is free, so do not also ask mysqli.
+		$this->refuseIfOpen(asksServer: $this->layer?->level() === null);
+		LayerTransaction::noteEnd($this->raw);
+	}
+
+	/**
+	 * Call refuseOpen() before the first one.
+	 *
+	 * @param list<Claim> $claims
+	 * @param Closure(): void $work
+	 * @param bool $claimsFirst false if an earlier call has recorded the claims
+	 * @param (Closure(): mixed)|null $afterCommit is called if a hook of the layer starts another call after the commit
+	 */
+	public function run(array $claims, Closure $work, bool $claimsFirst, ?Closure $afterCommit): void
+	{
+		$this->refuseIfOpen(asksServer: false);
+		$layer = $this->layer === null ? null : new LayerTransaction($this->raw, $this->layer, $afterCommit);
+		$this->withExceptions(function () use ($claims, $work, $claimsFirst, $layer): void {
+			$this->raw->route();
+			try {
+				if ($layer === null) {
+					$this->runInOwn($claims, $work, $claimsFirst);
+				} else {
+					$this->runInLayer($layer, $claims, $work, $claimsFirst);
+				}
+			} catch (Throwable $problem) {
+				throw $layer?->isChecked() ? $problem : $this->explained($problem, $claims);
+			} finally {
+				$this->endImplicit();
+			}
+		});
+	}
+
+	/** Whether the exception comes from the server's refusal to let the work end its transaction. */
+	public function isRefusedCommit(Throwable $problem): bool
+	{
+		$error = self::driverError($problem);
+		return $error !== null && $this->raw->dialect->isRefusedCommit($error);
+	}
+
+	/** @param bool $asksServer even if that costs a round trip */
+	private function refuseIfOpen(bool $asksServer): void
+	{
 		$raw = $this->raw;
-		// On MySQL, our inTransaction() counts a session without autocommit as open before its first statement.
-		if ($raw->driver === 'mysql' ? $raw->pdo()->inTransaction() : $raw->inTransaction()) {
+		if ($this->layer?->level() > 0) {
+			throw new CannotFenceException(self::OPEN);
+		}
+		if ($raw->isMysqli && !$asksServer) {
+			Atomic::endLeftOpen($raw);
+		} elseif ($raw->reportsTransaction()) {
 			$this->withExceptions(static function () use ($raw): void {
 				$raw->dialect->throwIfLost($raw->pdo());
 				Atomic::endLeftOpen($raw);
 				// PDO also reports a transaction that an error has ended, until a statement like that above succeeds.
-				if ($raw->driver !== 'mysql' || $raw->pdo()->inTransaction()) {
+				if ($raw->reportsTransaction()) {
 					throw new CannotFenceException(self::OPEN);
 				}
 			});
@@ -64,51 +122,91 @@ final class FencedTransaction
 	/**
 	 * @param list<Claim> $claims
 	 * @param Closure(): void $work
-	 * @param bool $claimsFirst false if an earlier call has recorded the claims
 	 */
-	public function run(array $claims, Closure $work, bool $claimsFirst): void
+	private function runInOwn(array $claims, Closure $work, bool $claimsFirst): void
 	{
-		$this->refuseOpen();
-		$this->withExceptions(function () use ($claims, $work, $claimsFirst): void {
-			$begin = $claimsFirst
-				? fn (array $begin) => $this->table->claim($claims, thenBegin: false, then: array_values($begin))
-				: $this->raw->send(...);
-			$this->raw->route();
-			try {
-				Atomic::runInOwn($this->raw, $this->boundaries($claims), $begin, $work);
-			} catch (Throwable $problem) {
-				throw $this->explained($problem, $claims);
-			} finally {
-				$this->endImplicit();
-			}
-		});
+		$dialect = $this->raw->dialect;
+		$checks = $this->table->checks->ofPlainCall($claims);
+		$refusing = $dialect->refusingCommits($this->raw->pdo(), $this->raw->session());
+		// An XA transaction cannot be chained.
+		$chains = $refusing === null && $this->canChain();
+		$claim = function (array $begin) use ($claims, $chains): void {
+			// The chain replaces the first statement, which would begin the transaction.
+			$this->table->claim($claims, $chains, array_slice(array_values($begin), $chains ? 1 : 0));
+		};
+		$boundaries = $refusing?->with([], $checks)
+			?? $dialect->boundaries($dialect::BEGIN_WRITING)->with($checks, $checks);
+		Atomic::runInOwn($this->raw, $boundaries, $claimsFirst ? $claim : $this->raw->send(...), $work);
 	}
 
 	/** @param list<Claim> $claims */
-	private function boundaries(array $claims): Boundaries
+	private function runInLayer(LayerTransaction $layer, array $claims, Closure $work, bool $claimsFirst): void
+	{
+		$begin = $this->raw->send(...);
+		if ($claimsFirst && $this->canChain()) {
+			$begin = fn (array $first) => $this->table->claim($claims, true, array_values($first), hasBegun: true);
+		} elseif ($claimsFirst) {
+			$this->table->claim($claims, thenBegin: false);
+		}
+		Atomic::runInLayer($this->raw, $layer, $this->boundariesInLayer($claims), $begin, $work);
+	}
+
+	/** On MySQL, the claim uses up a caller's SET TRANSACTION, unless it chains the next transaction to its own. */
+	private function canChain(): bool
+	{
+		return $this->raw->driver === 'mysql' && !$this->raw->hasReplica();
+	}
+
+	/** @param list<Claim> $claims */
+	private function boundariesInLayer(array $claims): Boundaries
 	{
 		$dialect = $this->raw->dialect;
-		$checks = $this->table->checks->ofCommit($claims);
-		return $dialect->refusingCommits($this->raw->pdo(), $this->raw->session())?->with([], $checks)
-			?? $dialect->boundaries($dialect::BEGIN_WRITING)->with($checks, $checks);
+		$checks = $this->table->checks->ofPlainCall($claims);
+		$refusal = $dialect->refusalOfCommits();
+		if ($refusal !== null) {
+			return new Boundaries([$refusal[0]], [...$checks, $refusal[1]], [$dialect::ROLLBACK]);
+		}
+		// Write first, because SQLite only waits for another writer in a transaction that has not read yet.
+		$write = $this->raw->driver === 'sqlite' ? [$this->table->checks->touch($claims[0])] : [];
+		// No check is needed at the end, where our savepoint proves that this transaction still has the rows.
+		return new Boundaries([...$write, ...$checks], [], [$dialect::ROLLBACK]);
 	}
 
 	/** @param list<Claim> $claims */
 	private function explained(Throwable $problem, array $claims): Throwable
 	{
 		// A caller that catches the work's own exception would go on to write in a transaction that never commits.
-		if (Atomic::isLeftOpen($this->raw) && !$this->isLost()) {
+		if (Atomic::isLeftOpen($this->raw) && !$this->raw->isLost()) {
 			return new CannotFenceException(self::UNREAD, 0, $problem);
 		}
-		return $problem instanceof PDOException && $this->raw->dialect->isRefusedCommit($problem)
-			? new NotInTransactionException(self::REFUSED, 0, $problem)
-			: $this->table->reader->refusalOr($problem, $claims, stored: $claims);
+		if ($this->isRefusedCommit($problem)) {
+			return new NotInTransactionException(self::REFUSED, 0, $problem);
+		}
+		// This error of PDO has no code.
+		if ($problem instanceof PDOException && $problem->getMessage() === 'There is already an active transaction') {
+			return Remedy::add($problem, self::NESTED);
+		}
+		$error = self::driverError($problem);
+		$refusal = $error === null ? null : $this->table->reader->refusalOr($error, $claims, stored: $claims);
+		return $refusal === null || $refusal === $error ? $problem : $refusal;
+	}
+
+	/** Returns the database's error, which a layer wraps in an exception of its own. */
+	private static function driverError(?Throwable $problem): ?PDOException
+	{
+		return match (true) {
+			$problem === null, $problem instanceof PDOException && $problem->errorInfo !== null => $problem,
+			$problem instanceof mysqli_sql_exception => Sql::error(MysqliPdo::errorOf($problem)),
+			// This one already says what has happened.
+			$problem instanceof NotInTransactionException => null,
+			default => self::driverError($problem->getPrevious()),
+		};
 	}
 
 	/** Without autocommit, MySQL begins a transaction for the read that explains a rejection. */
 	private function endImplicit(): void
 	{
-		if (!$this->raw->session()->hadAutocommit && $this->raw->pdo()->inTransaction()) {
+		if (!$this->raw->session()->hadAutocommit && $this->raw->reportsTransaction()) {
 			$this->raw->sendIfPossible([$this->raw->dialect::ROLLBACK]);
 		}
 	}
@@ -116,25 +214,28 @@ final class FencedTransaction
 	/** In another error mode, the work would go on after a failed statement, and its other writes would commit. */
 	private function withExceptions(Closure $code): void
 	{
-		$pdo = $this->raw->pdo();
-		$mode = $pdo->getAttribute(PDO::ATTR_ERRMODE);
-		$pdo->setAttribute(PDO::ATTR_ERRMODE, PDO::ERRMODE_EXCEPTION);
+		$restore = $this->throwErrors();
 		try {
 			$code();
 		} catch (PDOException $problem) {
-			throw $this->isLost() ? Remedy::add($problem, self::LOST) : $problem;
+			$remedy = $this->layer === null ? self::CONNECT_AGAIN : 'Let the database layer connect again';
+			throw $this->raw->isLost() ? Remedy::add($problem, sprintf(self::LOST, $remedy)) : $problem;
 		} finally {
-			$pdo->setAttribute(PDO::ATTR_ERRMODE, $mode);
+			$restore();
 		}
 	}
 
-	private function isLost(): bool
+	/** @return Closure(): mixed restores the error mode. It does not keep open a connection that the work drops */
+	private function throwErrors(): Closure
 	{
-		try {
-			$this->raw->dialect->throwIfLost($this->raw->pdo());
-			return false;
-		} catch (PDOException) {
-			return true;
+		$raw = $this->raw;
+		if ($raw->isMysqli) {
+			$mode = (new mysqli_driver())->report_mode;
+			mysqli_report($mode | MysqliPdo::THROWS);
+			return static fn (): bool => mysqli_report($mode);
 		}
+		$mode = $raw->pdo()->getAttribute(PDO::ATTR_ERRMODE);
+		$raw->pdo()->setAttribute(PDO::ATTR_ERRMODE, PDO::ERRMODE_EXCEPTION);
+		return static fn (): bool => !$raw->isClosed() && $raw->pdo()->setAttribute(PDO::ATTR_ERRMODE, $mode);
 	}
 }

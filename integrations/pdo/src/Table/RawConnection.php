@@ -12,6 +12,7 @@ use RedisLock\Pdo\Dialect\Dialects;
 use RedisLock\Pdo\Dialect\MySql;
 use RedisLock\Pdo\Dialect\Route;
 use RedisLock\Pdo\Dialect\Session;
+use RedisLock\Pdo\Sql\MysqliPdo;
 use RedisLock\Pdo\Sql\Sql;
 use Throwable;
 use WeakReference;
@@ -34,6 +35,9 @@ final class RawConnection
 
 	/** As Sql::mayStream(). */
 	public readonly bool $mayStream;
+
+	/** On mysqli, it costs a round trip to ask whether a transaction is open. */
+	public readonly bool $isMysqli;
 
 	/** @var WeakReference<PDO> weak, so that the connection closes when its owner drops it */
 	private readonly WeakReference $pdo;
@@ -61,6 +65,7 @@ final class RawConnection
 		$this->driver = $pdo->getAttribute(PDO::ATTR_DRIVER_NAME);
 		$this->dialect = Dialects::named($this->driver, Sql::validTable($table));
 		$this->mayStream = Sql::mayStream($pdo);
+		$this->isMysqli = $pdo instanceof MysqliPdo;
 	}
 
 	public static function isMissing(Throwable $problem): bool
@@ -76,6 +81,23 @@ final class RawConnection
 	public function uses(PDO $pdo): bool
 	{
 		return $this->pdo->get() === $pdo;
+	}
+
+	public function isClosed(): bool
+	{
+		return $this->pdo->get() === null;
+	}
+
+	/** Call this after a statement has failed. */
+	public function isLost(): bool
+	{
+		return $this->isClosed() || $this->dialect->isLost($this->pdo());
+	}
+
+	/** As inTransaction(), but a MySQL session without autocommit only counts after its first statement. */
+	public function reportsTransaction(): bool
+	{
+		return $this->driver === 'mysql' ? (bool) $this->pdo->get()?->inTransaction() : $this->inTransaction();
 	}
 
 	public function inTransaction(): bool

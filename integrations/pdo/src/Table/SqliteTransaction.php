@@ -29,7 +29,7 @@ final class SqliteTransaction
 			return $work();
 		}
 		$forget = static function () use ($raw): void {
-			if (self::call($raw->pdo(), 'inTransaction')) {
+			if (!$raw->isClosed() && self::call($raw->pdo(), 'inTransaction')) {
 				// PDO has not noticed the end of the transaction either, so let it end an empty one.
 				$raw->sendIfPossible(['BEGIN']);
 				self::call($raw->pdo(), 'rollBack');

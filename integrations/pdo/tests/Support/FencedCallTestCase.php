@@ -6,6 +6,7 @@ namespace RedisLock\Pdo\Tests\Support;
 
 use Closure;
 use PDO;
+use PDOException;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Pdo\Fenced;
 use RedisServer;
@@ -75,6 +76,22 @@ abstract class FencedCallTestCase extends TestCase
 			return;
 		}
 		$this->fail("No $class was thrown");
+	}
+
+	/** On MySQL, a read locks its row in the first call after SET TRANSACTION, and not in the second. */
+	protected function assertKeepsLevel(Closure $exec, Closure $read): void
+	{
+		$locksRow = function () use ($read): bool {
+			$read('SELECT value FROM writes WHERE id = 1');
+			try {
+				$this->server->connect()->query('SELECT 1 FROM writes WHERE id = 1 FOR UPDATE NOWAIT');
+				return false;
+			} catch (PDOException) {
+				return true;
+			}
+		};
+		$exec('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE');
+		$this->assertSame([true, false], [$this->fenced->run('a', $locksRow), $this->fenced->run('a', $locksRow)]);
 	}
 
 	/** The lock is free, the next call commits, and so does a write without the lock. */

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests\Support;
 
+use RedisLock\Testing\FakeClient;
 use RedisLock\Tests\Support\RedisServers;
 use RedisServer;
 
@@ -15,6 +16,17 @@ final class Locks
 		if (!extension_loaded('redislock')) {
 			require_once __DIR__ . '/../../../session/tests/polyfill.inc';
 		}
+	}
+
+	public static function fake(): FakeClient
+	{
+		spl_autoload_register(static function (string $class): void {
+			if (preg_match('/^RedisLock.(Testing|Polyfill).(\w+)$/D', $class, $name) === 1) {
+				$folder = $name[1] === 'Testing' ? 'testing' : 'src';
+				require_once __DIR__ . "/../../../polyfill/$folder/$name[2].php";
+			}
+		});
+		return new FakeClient();
 	}
 
 	/** It ends with its object. */

@@ -1,0 +1,45 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Connection;
+
+use Closure;
+use RedisLock\Pdo\Wrapper;
+
+/**
+ * A layer of which we only know what the application has said in a Wrapper.
+ *
+ * @internal
+ */
+final class DescribedLayer implements Layer
+{
+	public function __construct(private readonly Wrapper $wrapper)
+	{
+	}
+
+	public function native(): mixed
+	{
+		return ($this->wrapper->native)();
+	}
+
+	public function reconnect(): void
+	{
+		$this->wrapper->reconnect?->__invoke();
+	}
+
+	public function level(): ?int
+	{
+		return null;
+	}
+
+	public function transaction(Closure $work): void
+	{
+		$this->wrapper->transaction?->__invoke($work);
+	}
+
+	public function rollBack(): void
+	{
+		// The wrapper's transaction has done whatever this layer needs.
+	}
+}

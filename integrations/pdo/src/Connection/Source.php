@@ -1,0 +1,117 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Connection;
+
+use Doctrine\DBAL\Connection as Doctrine;
+use Illuminate\Database\Connection as Eloquent;
+use mysqli;
+use PDO;
+use PDOException;
+use RedisLock\Pdo\CannotFenceException;
+use RedisLock\Pdo\Dialect\Dialects;
+use RedisLock\Pdo\Sql\MysqliPdo;
+use RedisLock\Pdo\Sql\Sql;
+use RedisLock\Pdo\Wrapper;
+use TypeError;
+use WeakReference;
+
+/**
+ * Turns whatever connection the application has into the PDO object that takes our own statements.
+ *
+ * @internal
+ */
+final class Source
+{
+	private const UNKNOWN = 'Pass a PDO or mysqli object, or a connection of Doctrine DBAL or Eloquent, and not %s. If '
+		. 'it has getConnection(), pass the result. Describe any other database layer with a ' . Wrapper::class;
+
+	private const WORDPRESS = 'Fencing does not support WordPress, not even through $wpdb->dbh. Its object cache '
+		. "outlives a rollback, and its plugins' hooks do not expect a transaction. Use a lock without one, such as "
+		. 'RedisLock::synchronized()';
+
+	private const DROPPED = 'The application no longer has the connection of this Fenced, so the callback would write '
+		. 'on another one. Keep the PDO or mysqli object in a variable, or pass its database layer to Fenced::on()';
+
+	private const UNSUPPORTED = 'Fencing needs a connection through PDO or mysqli, but the database layer has %s. '
+		. 'Configure a driver such as pdo_pgsql, pdo_mysql or pdo_sqlite';
+
+	/** The layer that begins and commits the transactions, or null if we do. */
+	public readonly ?Layer $owner;
+
+	private function __construct(private readonly Layer $layer, bool $hasTransactions)
+	{
+		$this->owner = $hasTransactions ? $layer : null;
+	}
+
+	/** @throws TypeError if the object is no connection that we support */
+	public static function of(object $db): self
+	{
+		return match (true) {
+			$db instanceof Wrapper => new self(new DescribedLayer($db), $db->transaction !== null),
+			$db instanceof PDO, $db instanceof mysqli => self::of(new Wrapper(static fn (): object => $db, null)),
+			$db instanceof Doctrine => new self(new DoctrineLayer($db), true),
+			$db instanceof Eloquent => new self(new EloquentLayer($db), true),
+			is_a($db, 'wpdb') => throw new TypeError(self::WORDPRESS),
+			default => throw new TypeError(sprintf(self::UNKNOWN, get_debug_type($db))),
+		};
+	}
+
+	/** As of(), but it does not keep a PDO or mysqli object open once the application has dropped it. */
+	public static function sharedWithCallbacks(object $db): self
+	{
+		if (!$db instanceof PDO && !$db instanceof mysqli) {
+			return self::of($db);
+		}
+		$weak = WeakReference::create($db);
+		return self::of(new Wrapper($weak->get(...), null, static function () use ($weak): void {
+			if ($weak->get() === null) {
+				throw new CannotFenceException(self::DROPPED);
+			}
+		}));
+	}
+
+	/** Returns the current connection, and opens one if the layer has none. */
+	public function pdo(): PDO
+	{
+		if (!$this->layer->native()) {
+			$this->layer->reconnect();
+		}
+		return $this->current()
+			?? throw new CannotFenceException(sprintf(self::UNSUPPORTED, get_debug_type($this->layer->native())));
+	}
+
+	/** As pdo(), but it replaces a layer's lost connection. The layer does not see our statements fail. */
+	public function connect(string $table): PDO
+	{
+		$pdo = $this->pdo();
+		if ($this->owner === null) {
+			return $pdo;
+		}
+		try {
+			// @: with PDO::ERRMODE_WARNING, an error would be a warning.
+			@Sql::rows($pdo, 'SELECT 1');
+		} catch (PDOException) {
+			if (Dialects::of($pdo, $table)->isLost($pdo)) {
+				$this->reconnect();
+			}
+		}
+		return $this->pdo();
+	}
+
+	/** Returns the current connection, or null if there is none. */
+	public function current(): ?PDO
+	{
+		$native = $this->layer->native();
+		if ($native instanceof mysqli) {
+			return MysqliPdo::of($native);
+		}
+		return $native instanceof PDO ? $native : null;
+	}
+
+	public function reconnect(): void
+	{
+		$this->layer->reconnect();
+	}
+}

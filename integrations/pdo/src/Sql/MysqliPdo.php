@@ -1,0 +1,130 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Sql;
+
+use Error;
+use mysqli;
+use mysqli_driver;
+use mysqli_result;
+use mysqli_sql_exception;
+use PDO;
+use WeakMap;
+use WeakReference;
+
+/**
+ * The part of PDO that our own statements use, on a mysqli connection. It reports errors as PDO::ERRMODE_SILENT does.
+ * The application never sees this object.
+ *
+ * @internal
+ */
+final class MysqliPdo extends PDO
+{
+	public const THROWS = MYSQLI_REPORT_ERROR | MYSQLI_REPORT_STRICT;
+
+	private const CLOSED = ['HY000', 2006, 'The connection is closed'];
+
+	/** @var WeakMap<mysqli, self>|null an entry ends with its connection */
+	private static ?WeakMap $all = null;
+
+	/** @var WeakReference<mysqli> */
+	private readonly WeakReference $mysqli;
+
+	private readonly string $version;
+
+	/** @var array{string, int|string|null, string|null} */
+	private array $error = ['00000', null, null];
+
+	private function __construct(mysqli $mysqli)
+	{
+		$this->mysqli = WeakReference::create($mysqli);
+		$this->version = $mysqli->server_info;
+	}
+
+	public static function of(mysqli $mysqli): self
+	{
+		self::$all ??= new WeakMap();
+		return self::$all[$mysqli] ??= new self($mysqli);
+	}
+
+	/** @return array{string, int|string, string} as errorInfo() */
+	public static function errorOf(mysqli_sql_exception $error): array
+	{
+		return [$error->getSqlState(), $error->getCode(), $error->getMessage()];
+	}
+
+	public function exec(string $statement): int|false
+	{
+		return $this->send($statement)[0] ?? false;
+	}
+
+	/** @return list<list<string|int|null>>|null null after an error */
+	public function rows(string $sql): ?array
+	{
+		return $this->send($sql)[1] ?? null;
+	}
+
+	/** @return array{string, int|string|null, string|null} */
+	public function errorInfo(): array
+	{
+		return $this->error;
+	}
+
+	/** This costs a round trip, because mysqli does not tell. On a lost or busy connection it is true, as in PDO. */
+	public function inTransaction(): bool
+	{
+		// MySQL has no such variable, but refuses that setting inside a transaction. A batch usually follows.
+		$result = str_contains($this->version, 'MariaDB')
+			? $this->send('SELECT 1 FROM DUAL WHERE @@in_transaction LIMIT 1', asBatch: true)
+			: $this->send('SET @@transaction_read_only = @@transaction_read_only', asBatch: true);
+		return $result === null || $result[1] !== [];
+	}
+
+	public function getAttribute(int $attribute): mixed
+	{
+		return match ($attribute) {
+			PDO::ATTR_DRIVER_NAME => 'mysql',
+			PDO::ATTR_SERVER_VERSION => $this->version,
+			PDO::ATTR_AUTOCOMMIT => true,
+			default => null,
+		};
+	}
+
+	/** @return array{int, list<list<string|int|null>>}|null the first statement's count and rows; null after an error */
+	private function send(string $sql, bool $asBatch = false): ?array
+	{
+		$mysqli = $this->mysqli->get();
+		$mode = (new mysqli_driver())->report_mode;
+		mysqli_report(self::THROWS);
+		try {
+			$this->error = self::CLOSED;
+			// mysqli spends a round trip on each change between batches and ordinary queries, so avoid a batch of one.
+			return $mysqli === null ? null : self::results($mysqli, $sql, $asBatch || str_contains($sql, ';'));
+		} catch (mysqli_sql_exception $error) {
+			$this->error = self::errorOf($error);
+			return null;
+		} catch (Error) {
+			// That is how mysqli answers after close().
+			return null;
+		} finally {
+			mysqli_report($mode);
+		}
+	}
+
+	/** @return array{int, list<list<string|int|null>>} */
+	private static function results(mysqli $mysqli, string $sql, bool $asBatch): array
+	{
+		if ($asBatch) {
+			$mysqli->multi_query($sql);
+		} else {
+			$mysqli->real_query($sql);
+		}
+		do {
+			$result = $mysqli->store_result();
+			$first ??= [(int) $mysqli->affected_rows, $result instanceof mysqli_result ? $result->fetch_all() : []];
+		} while ($mysqli->more_results() && $mysqli->next_result());
+		/** @var array{int, list<list<string|int|null>>} */
+		return $first;
+	}
+}

@@ -1,0 +1,127 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Table;
+
+use Closure;
+use PDO;
+use RedisLock\Pdo\AfterCommitException;
+use RedisLock\Pdo\Connection\Layer;
+use RedisLock\Pdo\NotInTransactionException;
+use Throwable;
+use WeakMap;
+
+/**
+ * One transaction that a database layer begins and commits. The layer then nests its own transactions, reads from the
+ * primary, does not reconnect to repeat a statement, runs its hooks, and can refuse the commit.
+ *
+ * @internal
+ */
+final class LayerTransaction
+{
+	private const UNBALANCED = 'The callback must end each nested transaction that it begins, and no other';
+
+	private const MISBEHAVED = 'The transaction of a Wrapper must call its argument once, in a transaction on the '
+		. 'connection that it has named, and then commit. ' . self::UNBALANCED;
+
+	/** @var WeakMap<PDO, Closure(): mixed>|null what follows each commit whose layer has not returned yet */
+	private static ?WeakMap $committing = null;
+
+	private bool $hasBegun = false;
+
+	private bool $isChecked = false;
+
+	private ?Throwable $problem = null;
+
+	/** @param (Closure(): mixed)|null $afterCommit see noteEnd() */
+	public function __construct(
+		private readonly RawConnection $raw,
+		private readonly Layer $layer,
+		private readonly ?Closure $afterCommit,
+	) {
+	}
+
+	/**
+	 * Call this when a new call finds no transaction open. If that call comes from a hook of the layer, the previous
+	 * transaction has ended, although the layer has not returned yet.
+	 */
+	public static function noteEnd(RawConnection $raw): void
+	{
+		$afterCommit = self::$committing[$raw->pdo()] ?? null;
+		if ($afterCommit !== null) {
+			unset(self::$committing[$raw->pdo()]);
+			$afterCommit();
+		}
+	}
+
+	/** Whether the work has passed its check. A later exception comes from the layer, and is never a rejection. */
+	public function isChecked(): bool
+	{
+		return $this->isChecked;
+	}
+
+	/** @param Closure(): void $work ends with the check */
+	public function run(Closure $work): void
+	{
+		try {
+			OnExit::guard(fn () => $this->layer->transaction(fn () => $this->inside($work)), $this->rollBack(...));
+		} catch (Throwable $problem) {
+			// Keep the cause, because the layer's rollback may have failed too.
+			$this->problem ??= $this->isChecked ? AfterCommitException::ifMisleading($problem) : $problem;
+		} finally {
+			if (!$this->raw->isClosed()) {
+				unset(self::$committing[$this->raw->pdo()]);
+			}
+		}
+		if (!$this->isChecked || ($this->layer->level() === null && $this->raw->reportsTransaction())) {
+			$this->problem ??= new NotInTransactionException(self::MISBEHAVED);
+		}
+		$problem = $this->problem;
+		if ($problem !== null) {
+			$this->rollBack();
+			throw $problem;
+		}
+	}
+
+	/** @param Closure(): void $work */
+	private function inside(Closure $work): void
+	{
+		try {
+			if ($this->hasBegun || (!$this->raw->isMysqli && !$this->raw->inTransaction())) {
+				throw new NotInTransactionException(self::MISBEHAVED);
+			}
+			$this->hasBegun = true;
+			$work();
+			if (($this->layer->level() ?? 1) !== 1) {
+				throw new NotInTransactionException(self::UNBALANCED . '. The transaction was rolled back');
+			}
+		} catch (Throwable $problem) {
+			$this->problem ??= $problem;
+			$this->reopen();
+			throw $problem;
+		}
+		$this->isChecked = true;
+		if ($this->afterCommit !== null) {
+			self::$committing ??= new WeakMap();
+			self::$committing[$this->raw->pdo()] = $this->afterCommit;
+		}
+	}
+
+	/** Gives the layer a transaction to roll back, because it would lose count if its ROLLBACK failed. */
+	private function reopen(): void
+	{
+		if ($this->raw->driver === 'sqlite' || !$this->raw->reportsTransaction()) {
+			// SQLite refuses this if it has one, which PDO does not always know.
+			$this->raw->sendIfPossible([$this->raw->dialect::BEGIN]);
+		}
+	}
+
+	private function rollBack(): void
+	{
+		$this->layer->rollBack();
+		if ($this->raw->reportsTransaction()) {
+			$this->raw->rollBack();
+		}
+	}
+}
