@@ -30,7 +30,8 @@ use Throwable;
 
 /**
  * If nobody else takes its lock or changes its rows, a program ends as it does under Laravel's own lock. Each generated
- * program runs under both locks: undisturbed, with a restart of Redis between two steps, and beside another worker.
+ * program runs under both locks: undisturbed, with a restart of Redis or an expiry between two steps, with an outage
+ * that spans a step, and beside another worker.
  *
  * TEST_SEED chooses the first program, and TEST_PROGRAMS how many run on each database. A failure names the values that
  * repeat it. To add a step, name it in NoRival/Program, and perform it in NoRival/Steps. NoRival/Differences lists the
@@ -47,7 +48,8 @@ final class NoRivalTest extends DatabaseTestCase
 	/** @var list<string> the exceptions and failed jobs of the current run */
 	private array $exceptions = [];
 
-	private int $losses = 0;
+	/** @var array<string, true> the faults of which a holder has learned */
+	private array $noticed = [];
 
 	protected function tearDown(): void
 	{
@@ -68,19 +70,24 @@ final class NoRivalTest extends DatabaseTestCase
 			array_push($failures, ...$this->compare(new Program($seed)));
 		}
 		$this->assertSame(0, count($failures), implode("\n\n", $failures));
-		$this->assertGreaterThan(0, $this->losses, 'No holder has learned of a restart');
+		$unnoticed = array_diff(['restart', 'expiry', 'outage'], array_keys($this->noticed));
+		$this->assertSame([], $count < 10 ? [] : $unnoticed, 'No holder has learned of these faults');
 	}
 
 	/** @return list<string> a description of each disturbance under which the outcomes differ */
 	private function compare(Program $program): array
 	{
-		$restartAt = null;
+		$moment = null;
+		$with = function (Closure $fault, Locks $locks) use ($program, &$moment): array {
+			$moment ??= $program->choosePause($this->steps->pauses);
+			$pause = static fn (int $number) => $number === $moment ? $fault() : null;
+			return $this->outcome($program, new Steps($locks, $pause));
+		};
 		$runs = [
 			'undisturbed' => fn (Locks $locks) => $this->outcome($program, new Steps($locks, static fn () => null)),
-			'with a restart' => function (Locks $locks) use ($program, &$restartAt): array {
-				$restartAt ??= $program->choosePause($this->steps->pauses);
-				return $this->withRestart($program, $locks, $restartAt);
-			},
+			'with a restart' => fn (Locks $locks) => $with($this->restart(...), $locks),
+			'with an expiry' => fn (Locks $locks) => $with($this->expire(...), $locks),
+			'with an outage' => fn (Locks $locks) => $with($this->planOutage(...), $locks),
 			'beside a worker' => fn (Locks $locks) => $this->besideWorker($program, $locks),
 		];
 		$failures = [];
@@ -113,18 +120,44 @@ final class NoRivalTest extends DatabaseTestCase
 		return "item $index is " . $show($ours) . ' instead of ' . $show($expected);
 	}
 
-	private function withRestart(Program $program, Locks $locks, int $restartAt): array
+	private function restart(): void
 	{
-		return $this->outcome($program, new Steps($locks, function (int $pause) use ($restartAt): void {
-			if ($pause !== $restartAt) {
-				return;
+		$this->lockServer->restart();
+		$this->noticeLoss('restart');
+	}
+
+	/** Unlike a restart, this leaves the holder's own fencing token in Redis. */
+	private function expire(string $fault = 'expiry'): void
+	{
+		$redis = $this->lockServer->connect();
+		foreach (preg_grep('/}:redislock:fence/', $redis->command('KEYS', '*'), PREG_GREP_INVERT) as $key) {
+			$redis->command('PEXPIREAT', $key, '1');
+		}
+		$this->noticeLoss($fault);
+	}
+
+	/** The lease has run out, and Redis stays away for the whole next step. */
+	private function planOutage(): void
+	{
+		$this->steps->aroundNextStep = function (Closure $step): mixed {
+			$this->expire('outage');
+			$this->lockServer->kill();
+			try {
+				return $step();
+			} finally {
+				$this->lockServer->boot();
 			}
-			$this->lockServer->restart();
-			// Do now what the renewal thread would do ten seconds later, so that the holder learns of the loss.
-			foreach (RunningLock::all() as $running) {
-				$this->losses += $running->lock->renew() ? 0 : 1;
+		};
+	}
+
+	/** Does now what the renewal thread would do ten seconds later. */
+	private function noticeLoss(string $fault): void
+	{
+		foreach (RunningLock::all() as $running) {
+			if (!$running->lock->renew()) {
+				$this->noticed[$fault] = true;
 			}
-		}));
+		}
 	}
 
 	private function besideWorker(Program $program, Locks $locks): array

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests;
 
+use Closure;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
@@ -69,7 +70,7 @@ final class NoRivalTest extends TestCase
 		$equal = 0;
 		for ($seed = $first; $seed < $first + $count; $seed++) {
 			$program = new Program($seed);
-			foreach (['no fault', 'restart', 'neighbor'] as $setting) {
+			foreach (['no fault', 'restart', 'expiry', 'outage', 'neighbor'] as $setting) {
 				$expected = $this->execute($program, $setting, ...$control);
 				$actual = $this->execute($program, $setting, ...$ours);
 				if ($expected->comparable() === $actual->comparable()) {
@@ -81,7 +82,8 @@ final class NoRivalTest extends TestCase
 			}
 		}
 		$this->assertSame('', implode("\n", $differences));
-		$this->assertGreaterThanOrEqual($count < 10 ? 0 : 2 * $count, $equal, 'Intended differences must stay rare.');
+		$least = $count < 10 ? 0 : intdiv(10 * $count, 3);
+		$this->assertGreaterThanOrEqual($least, $equal, 'Intended differences must stay rare.');
 	}
 
 	/** @return array{Application, Neighbor} */
@@ -100,7 +102,12 @@ final class NoRivalTest extends TestCase
 		$isPending = $setting !== 'no fault';
 		$outcome = new Outcome(function () use ($program, $setting, $app, $neighbor, &$steps, &$isPending): void {
 			if ($isPending && $steps++ >= $program->moment) {
-				$isPending = $setting === 'restart' ? !$this->restart($app) : !$this->meet($neighbor, $program, $app);
+				$isPending = !match ($setting) {
+					'restart' => $this->restart($app),
+					'expiry' => $this->expire($app),
+					'outage' => $this->planOutage($app),
+					'neighbor' => $this->meet($neighbor, $program, $app),
+				};
 			}
 		});
 		$app->steps->outcome = $outcome;
@@ -108,6 +115,7 @@ final class NoRivalTest extends TestCase
 			$app->deliver($program);
 			$app->deliver($program);
 			$isPending = false;
+			$outcome->aroundNextStep = null;
 			$app->consume('later');
 		} catch (Throwable $crash) {
 			$side = get_debug_type($app->steps->locks);
@@ -122,7 +130,33 @@ final class NoRivalTest extends TestCase
 	{
 		$this->redis->kill();
 		$this->redis->start();
-		$app->steps->locks->noticeRestart();
+		$app->steps->locks->noticeLoss();
+		return true;
+	}
+
+	/** Unlike a restart, this leaves the holder's own fencing token in Redis. */
+	private function expire(Application $app): true
+	{
+		$keys = explode("\n", $this->redis->command('KEYS', '*'));
+		foreach (preg_grep('/}:redislock:fence/', $keys, PREG_GREP_INVERT) as $key) {
+			$this->redis->command('PEXPIREAT', $key, '1');
+		}
+		$app->steps->locks->noticeLoss();
+		return true;
+	}
+
+	/** The lease has run out, and Redis stays away for the whole next step. */
+	private function planOutage(Application $app): true
+	{
+		$app->steps->outcome->aroundNextStep = function (Closure $step) use ($app): mixed {
+			$this->expire($app);
+			$this->redis->kill();
+			try {
+				return $step();
+			} finally {
+				$this->redis->start();
+			}
+		};
 		return true;
 	}
 

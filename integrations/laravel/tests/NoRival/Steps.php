@@ -21,6 +21,8 @@ final class Steps
 {
 	public const MISHAP = 'The warehouse is busy';
 
+	private const USING_REDIS = ['take a cache lock', 'dispatch a unique job'];
+
 	/** @var list<list<string>> each step, with its result and the order's attributes */
 	public array $results = [];
 
@@ -34,6 +36,9 @@ final class Steps
 	public array $uniqueFollowUps = [];
 
 	public int $pauses = 0;
+
+	/** @var (Closure(Closure): mixed)|null performs the next single step that does not use Redis itself */
+	public ?Closure $aroundNextStep = null;
 
 	/** What the observer of Order does at the next update. */
 	private ?Closure $onUpdated = null;
@@ -55,7 +60,7 @@ final class Steps
 		foreach ($steps as $index => [$name, $inner]) {
 			$this->pause();
 			$place = "$path/$index";
-			$result = $inner === [] ? $this->plain($name, $order, $place) : $this->block($name, $inner, $order, $place);
+			$result = $inner === [] ? $this->single($name, $order, $place) : $this->block($name, $inner, $order, $place);
 			$this->results[] = ["$place $name", json_encode($result), $order->toJson()];
 		}
 		$this->pause();
@@ -77,6 +82,16 @@ final class Steps
 	private function pause(): void
 	{
 		($this->pause)($this->pauses++);
+	}
+
+	private function single(string $name, Order $order, string $place): mixed
+	{
+		$around = $this->aroundNextStep;
+		if ($around === null || in_array($name, self::USING_REDIS, true)) {
+			return $this->plain($name, $order, $place);
+		}
+		$this->aroundNextStep = null;
+		return $around(fn () => $this->plain($name, $order, $place));
 	}
 
 	private function plain(string $name, Order $order, string $place): mixed

@@ -18,6 +18,6 @@ interface Locks
 
 	public function once(string $id, Closure $work): bool;
 
-	/** Does what the process would do by itself within some seconds of a restart of Redis. */
-	public function noticeRestart(): void;
+	/** Does what the process would do by itself within some seconds of the loss of its locks. */
+	public function noticeLoss(): void;
 }

@@ -39,7 +39,7 @@ final class OurLocks implements Locks
 	}
 
 	/** Renews the locks now, instead of waiting for the renewal thread. */
-	public function noticeRestart(): void
+	public function noticeLoss(): void
 	{
 		foreach ($this->held as $lock) {
 			(new ReflectionProperty($lock, 'mutex'))->getValue($lock)->renew();

@@ -30,6 +30,9 @@ final class Outcome
 	/** @var array<int, true> the steps that have had their one failure */
 	public array $failedSteps = [];
 
+	/** @var (Closure(Closure): mixed)|null performs the next step that is no block, and therefore takes no lock */
+	public ?Closure $aroundNextStep = null;
+
 	/** @param Closure(): void $beforeStep called before each step, and at the end of each block */
 	public function __construct(public readonly Closure $beforeStep)
 	{

@@ -59,7 +59,7 @@ final class Steps
 	{
 		foreach ($steps as $step) {
 			($this->outcome->beforeStep)();
-			$seen = $this->{$step->name}($step);
+			$seen = $this->call($step);
 			if ($seen !== null) {
 				$this->outcome->trace[] = "$step->name $step->amount: " . json_encode($seen);
 			}
@@ -95,6 +95,16 @@ final class Steps
 		} finally {
 			array_pop($this->blocks);
 		}
+	}
+
+	private function call(Step $step): mixed
+	{
+		$around = $this->outcome->aroundNextStep;
+		if ($around === null || $step->inner !== []) {
+			return $this->{$step->name}($step);
+		}
+		$this->outcome->aroundNextStep = null;
+		return $around(fn () => $this->{$step->name}($step));
 	}
 
 	private function account(Step $step): Account

@@ -55,7 +55,7 @@ final class SymfonyLocks implements Locks
 		return true;
 	}
 
-	public function noticeRestart(): void
+	public function noticeLoss(): void
 	{
 		$this->redis->disconnect();
 	}
