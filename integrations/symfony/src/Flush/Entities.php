@@ -4,7 +4,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Flush;
 
+use Doctrine\Common\Collections\ArrayCollection;
 use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\PersistentCollection;
 use RedisLock\Symfony\Reload\Unflushed;
 
 /**
@@ -14,13 +16,16 @@ use RedisLock\Symfony\Reload\Unflushed;
  */
 final class Entities
 {
+	/** Each row of an import may refer to a list of all the others, so only the start of a list is searched. */
+	private const MAX_PARTS = 100;
+
 	/**
 	 * @param array<EntityManagerInterface> $managers
 	 * @return EntityManagerInterface|null the one that holds the value, or else the first that could. null: no entity
 	 */
 	public static function managerOf(array $managers, mixed $value): ?EntityManagerInterface
 	{
-		if (!is_object($value)) {
+		if (!is_object($value) || $value instanceof PersistentCollection) {
 			return null;
 		}
 		foreach ($managers as $manager) {
@@ -35,6 +40,38 @@ final class Entities
 			}
 		}
 		return null;
+	}
+
+	/**
+	 * @param array<EntityManagerInterface> $managers
+	 * @param int $depth how many arrays or other objects it looks through. A data object may also hold a service
+	 * @return list<object> the value if it is an entity, and otherwise the entities that it holds
+	 */
+	public static function in(array $managers, mixed $value, int $depth = 3): array
+	{
+		if (is_object($value) && self::managerOf($managers, $value) !== null) {
+			return [$value];
+		}
+		// Unwrap a collection, so that it is not loaded.
+		$value = $value instanceof PersistentCollection ? $value->unwrap() : $value;
+		$parts = match (true) {
+			$value instanceof ArrayCollection => $value->toArray(),
+			is_object($value) => get_mangled_object_vars($value),
+			default => is_array($value) ? $value : [],
+		};
+		$inPart = static fn (mixed $part): array => self::in($managers, $part, $depth - 1);
+		$parts = array_values(array_slice($parts, 0, $depth === 0 ? 0 : self::MAX_PARTS));
+		return array_merge(...array_map($inPart, $parts));
+	}
+
+	/**
+	 * @param array<EntityManagerInterface> $managers
+	 * @return list<object> those behind its to-one associations
+	 */
+	public static function referencedBy(array $managers, object $entity): array
+	{
+		$isEntity = static fn (mixed $value): bool => self::managerOf($managers, $value) !== null;
+		return array_values(array_filter(get_mangled_object_vars($entity), $isEntity));
 	}
 
 	/** @return array<string, mixed> by name, whatever their visibility. It loads no proxy */

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Flush;
 
+use Closure;
 use Psr\Log\LoggerInterface;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Symfony\Writes\Databases;
@@ -19,6 +20,19 @@ final class UnflushedNotice
 {
 	public function __construct(private readonly Databases $databases, private readonly LoggerInterface $logger)
 	{
+	}
+
+	/** @return (Closure(): void)|null call it after the work. null: a transaction is open, and its owner flushes */
+	public function watch(string $lock): ?Closure
+	{
+		$managers = $this->databases->fencedManagers();
+		foreach ($managers as $manager) {
+			if ($manager->getConnection()->isTransactionActive()) {
+				return null;
+			}
+		}
+		$before = new Changes($managers);
+		return fn () => $this->log($before, $lock);
 	}
 
 	/** @param Changes $before those from before the work */

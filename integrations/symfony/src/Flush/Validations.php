@@ -46,15 +46,8 @@ final class Validations
 		$this->isComparing = true;
 		try {
 			$managers = $this->databases->fencedManagers();
-			$manager = Entities::managerOf($managers, $object);
-			if ($manager !== null && (Entities::isChanged($manager, $object) || $this->search($manager, $object))) {
-				return true;
-			}
-			foreach (Entities::properties($object) as $name => $held) {
-				$ofHeld = Entities::managerOf($managers, $held);
-				// A message may carry an entity that none of its constraints looks at.
-				$isChanged = $ofHeld !== null && Entities::isChanged($ofHeld, $held);
-				if ($isChanged && ($manager !== null || $isConstrained((string) $name))) {
+			foreach (self::entitiesOf($managers, $object, $isConstrained) as $entity) {
+				if ($this->search($managers, $entity)) {
 					return true;
 				}
 			}
@@ -83,8 +76,26 @@ final class Validations
 		return null;
 	}
 
-	private function search(EntityManagerInterface $manager, object $entity): bool
+	/**
+	 * @param array<EntityManagerInterface> $managers
+	 * @param Closure(string): bool $isConstrained
+	 * @return list<object>
+	 */
+	private static function entitiesOf(array $managers, object $object, Closure $isConstrained): array
 	{
+		if (Entities::managerOf($managers, $object) !== null) {
+			return [$object];
+		}
+		// A message may carry an entity that none of its constraints looks at.
+		$constrained = array_filter(Entities::properties($object), $isConstrained, ARRAY_FILTER_USE_KEY);
+		return Entities::in($managers, $constrained);
+	}
+
+	/** @param array<EntityManagerInterface> $managers */
+	private function search(array $managers, object $entity): bool
+	{
+		$manager = Entities::managerOf($managers, $entity);
+		assert($manager !== null);
 		$unit = $manager->getUnitOfWork();
 		$this->budget += self::ALLOWANCE;
 		if ($this->budget > 0) {
@@ -94,6 +105,8 @@ final class Validations
 		if (!$manager->contains($entity)) {
 			$this->unsearched[$entity] = true;
 		}
-		return $unit->hasPendingInsertions() || $unit->getScheduledEntityDeletions() !== [];
+		$isChanged = static fn (object $one): bool => Entities::isChanged($manager, $one);
+		return $unit->hasPendingInsertions() || $unit->getScheduledEntityDeletions() !== []
+			|| array_filter([$entity, ...Entities::referencedBy([$manager], $entity)], $isChanged) !== [];
 	}
 }

@@ -9,6 +9,7 @@ use Psr\Log\LoggerInterface;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\Symfony\Config\IgnoredLockException;
+use RedisLock\Symfony\Flush\UnflushedNotice;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
 use RedisLock\Symfony\Requeueing\MessageLabel;
 use RedisLock\Symfony\Requeueing\ScheduledRun;
@@ -38,6 +39,7 @@ final class Delivery
 		private readonly Routing $routing,
 		private readonly ?LoggerInterface $logger,
 		private readonly ?FencedWrites $writes = null,
+		private readonly ?UnflushedNotice $notice = null,
 	) {
 	}
 
@@ -194,6 +196,9 @@ final class Delivery
 	): Envelope {
 		$envelope = $this->withLock(MessageLabel::unmark($envelope), $held);
 		$work = Work::ofMessage($envelope);
+		if (!$work->isInWorker()) {
+			$dispatch->logUnflushedAtEnd($this->notice?->watch($required->name));
+		}
 		return $this->locker->run($dispatch, $required, $work, self::restOfBus($envelope, $stack));
 	}
 

@@ -72,6 +72,9 @@ final class Dispatch
 	/** @var list<Closure(?Throwable): void> acknowledgements of a fenced batch, which wait for the commit */
 	private array $acknowledgements = [];
 
+	/** Logs what a synchronous handler and its middleware have left to the sender's flush. */
+	private ?Closure $logUnflushed = null;
+
 	/**
 	 * @var array<array-key, array<int, HeldLock>> locks whose handlers have finished, and whose work may be
 	 * uncommitted. They are kept by name, because an import can have thousands
@@ -115,6 +118,7 @@ final class Dispatch
 			if ($refusal !== null && $this->acknowledgements === [] && !Work::waitsInBatch($result)) {
 				throw $refusal;
 			}
+			$this->logUnflushed?->__invoke();
 			return $handled = $result;
 		} catch (Throwable $problem) {
 			throw $problem;
@@ -254,6 +258,12 @@ final class Dispatch
 	public function acknowledgeAtEnd(Closure $acknowledge): void
 	{
 		$this->acknowledgements[] = $acknowledge;
+	}
+
+	/** A middleware may still flush under the lock, and so may the message from which it is borrowed. */
+	public function logUnflushedAtEnd(?Closure $log): void
+	{
+		$this->logUnflushed ??= $this->isBorrowed ? null : $log;
 	}
 
 	/** Keeps the lock of a finished handler until this dispatch ends. */

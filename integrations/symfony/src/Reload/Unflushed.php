@@ -176,12 +176,10 @@ final class Unflushed
 					$changes["$id $field"] = $manager->getClassMetadata($entity::class)->name . "::\$$field";
 				}
 			}
-			foreach ($unit->getIdentityMap() as $root => $entities) {
-				foreach ($manager->getClassMetadata($root)->isReadOnly ? [] : $entities as $entity) {
-					foreach ($fieldsOf($manager, $entity) as $field) {
-						$class = $manager->getClassMetadata($entity::class);
-						$changes[spl_object_id($entity) . " $field"] = "$class->name::\$$field";
-					}
+			foreach (TouchedEntities::in($manager) as $entity) {
+				foreach ($fieldsOf($manager, $entity) as $field) {
+					$class = $manager->getClassMetadata($entity::class);
+					$changes[spl_object_id($entity) . " $field"] = "$class->name::\$$field";
 				}
 			}
 		}

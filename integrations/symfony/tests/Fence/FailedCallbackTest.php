@@ -5,10 +5,14 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Fence;
 
 use Closure;
+use Doctrine\DBAL\LockMode;
+use Doctrine\ORM\Events;
 use DomainException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Symfony\Tests\Fence\Editing\Author;
+use RedisLock\Symfony\Tests\Fence\Editing\Comment;
 use RedisLock\Symfony\Tests\Fence\Editing\EditingTestCase;
 use RedisLock\Symfony\Tests\Fence\Editing\Label;
 
@@ -69,6 +73,101 @@ final class FailedCallbackTest extends EditingTestCase
 		});
 		$this->assertFalse($entities->isOpen());
 		$this->assertStored();
+	}
+
+	#[TestWith(['nothing', true])]
+	#[TestWith(['the same field', false])]
+	#[TestWith(['a new entity', false])]
+	#[TestWith(['a new member', false])]
+	#[TestWith(['the same collection', false])]
+	#[TestWith(['another entity', false])]
+	public function testOnlyItsOwnChangeMakesAFailedCallbackCloseTheManager(string $change, bool $isOpen): void
+	{
+		$this->start();
+		$this->author()->visits++;
+		$this->post()->addComment($member = new Comment('own'));
+		$this->app->entities->persist($new = new Comment('new'));
+		$problem = $this->failureOf(fn () => $this->fenced(fn () => [match ($change) {
+			'nothing' => $this->post()->comments->count(),
+			'the same field' => $this->author()->visits++,
+			'a new entity' => $new->text = 'x',
+			'a new member' => $member->text = 'x',
+			'the same collection' => $this->post()->addComment(new Comment('x')),
+			'another entity' => $this->app->entities->find(Author::class, 2)->visits++,
+		}, throw new DomainException()]));
+		$this->assertInstanceOf(DomainException::class, $problem);
+		$this->assertSame($isOpen, $this->app->entities->isOpen());
+	}
+
+	#[DataProviderExternal(Shop::class, 'drivers')]
+	public function testACatchBlockSavesAFailureAfterTheCallbackHasFlushed(string $driver): void
+	{
+		$this->start($driver);
+		$this->throwAfter(function (): void {
+			$this->post()->attempts++;
+			$this->app->entities->flush();
+			// This rollback undoes no write.
+			$this->app->db->transactional(fn () => [
+				$this->app->entities->refresh($this->post(), LockMode::PESSIMISTIC_WRITE),
+				throw new DomainException(),
+			]);
+		});
+		$this->post()->title = 'fail';
+		$this->app->entities->flush();
+		$this->assertStored(['title' => ['fail'], 'attempts' => [1]]);
+	}
+
+	#[TestWith(['by the callback'])]
+	#[TestWith(['by the caller'])]
+	public function testAChangeThatAListenerHasRejectedIsNeverSaved(string $who): void
+	{
+		$this->start();
+		$entities = $this->app->entities;
+		$entities->getEventManager()->addEventListener(Events::onFlush, new class {
+			public function onFlush(): void
+			{
+				throw new DomainException();
+			}
+		});
+		$change = fn () => $this->post()->attempts++;
+		if ($who === 'by the caller') {
+			$change();
+			$change = static fn () => null;
+		}
+		$this->assertInstanceOf(DomainException::class, $this->failureOf(fn () => $this->fenced($change)));
+		$this->assertFalse($entities->isOpen());
+		$this->assertStored();
+	}
+
+	#[TestWith(['nothing', true])]
+	#[TestWith(['flush and reset', true])]
+	#[TestWith(['reset', false])]
+	#[TestWith(['reset and flush', false])]
+	#[TestWith(['clear', false])]
+	public function testAnOuterCallbackKeepsItsChangesOrFails(string $reaction, bool $isSaved): void
+	{
+		$this->start();
+		$flush = $this->app->entities->flush(...);
+		$reset = $this->app->service('doctrine')->resetManager(...);
+		$outer = function () use ($reaction, $flush, $reset): void {
+			$this->post()->attempts++;
+			$this->throwAfter(static fn () => null);
+			match ($reaction) {
+				'nothing' => null,
+				'flush and reset' => [$flush(), $reset()],
+				'reset' => $reset(),
+				'reset and flush' => [$reset(), $this->app->entities->flush()],
+				'clear' => $this->app->entities->clear(),
+			};
+			$this->author()->visits++;
+		};
+		if ($isSaved) {
+			$this->fenced($outer, 'outer');
+		} else {
+			$problem = $this->failureOf(fn () => $this->fenced($outer, 'outer'));
+			$this->assertStringContainsString('An inner run() has failed', $problem->getMessage());
+		}
+		$this->assertStored($isSaved ? ['attempts' => [1], 'visits' => [1, 0]] : []);
 	}
 
 	public function testAnEntityThatTheCallerThenDetachesIsNotChangedInSilence(): void

@@ -5,19 +5,24 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Fence;
 
 use Closure;
-use DomainException;
+use Doctrine\ORM\Events;
 use LogicException;
+use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\Editing\Author;
 use RedisLock\Symfony\Tests\Fence\Editing\Comment;
 use RedisLock\Symfony\Tests\Fence\Editing\EditingTestCase;
 use RedisLock\Symfony\Tests\Fence\Editing\Fields;
+use RedisLock\Symfony\Tests\Fence\Editing\Label;
+use RedisLock\Symfony\Tests\Fence\Editing\Post;
 use RedisLock\Symfony\Tests\Fence\Editing\PostController;
 use Symfony\Component\Form\FormError;
 use Symfony\Component\Form\FormInterface;
 use Symfony\Component\HttpFoundation\Request;
+use Symfony\Component\Validator\Constraints as Assert;
 use WeakReference;
 
 /** A flush of the bundle saves everything or throws, and flush: false leaves it to the callback. */
@@ -71,6 +76,140 @@ final class FlushTest extends EditingTestCase
 		$this->assertStored(['title' => ['new'], 'attempts' => [1]]);
 	}
 
+	/** @return iterable<string, array{array<string, mixed>, array<string, list<mixed>>}> the input, and what it stores */
+	public static function inputs(): iterable
+	{
+		yield 'an unmapped property' => [['plainPin' => '1'], ['pin' => [md5('1')]]];
+		yield 'an immutable embeddable' => [['price' => '9'], ['cents' => [9]]];
+		yield 'a reference' => [['author' => '2'], ['author' => [2]]];
+		yield 'a setter of another entity' => [['signature' => 'eve'], ['names' => ['rir', 'obo']]];
+		yield 'other links' => [['labels' => ['2']], ['labels' => [2]]];
+		yield 'no links' => [['labels' => []], ['labels' => []]];
+		$comments = [1 => ['text' => 'x'], 2 => ['text' => 'y']];
+		yield 'a removed, a changed and a new member' => [['comments' => $comments], ['comments' => ['x', 'y']]];
+	}
+
+	#[DataProvider('inputs')]
+	public function testOnlyTheApplicationSavesAnInvalidForm(array $input, array $stored): void
+	{
+		$this->start();
+		$reject = fn () => $this->submitAll($input, $this->post())->addError(new FormError('No'));
+		foreach ([$this->fenced(...), $this->step(...)] as $call) {
+			$reject();
+			$this->assertThrows('invalid form', fn () => $call(static fn () => null));
+			$this->app->entities->clear();
+		}
+		$this->assertStored();
+		$this->hold(fn () => [$reject(), $this->app->entities->flush()]);
+		$this->fenced(fn () => $this->post()->attempts++);
+		$this->assertStored($stored + ['attempts' => [1]]);
+	}
+
+	#[TestWith(['post.plainPin'])]
+	#[TestWith(['[posts][0].title'])]
+	public function testAPropertyPathMayLeadToTheEntity(string $path): void
+	{
+		$this->start();
+		$data = $path === 'post.plainPin' ? $this->post()->comments[0] : ['posts' => [$this->post()]];
+		$form = $this->app->service('forms')->createBuilder(data: $data)
+			->add('text', options: ['property_path' => $path])->getForm();
+		$form->submit(['text' => 'x'])->addError(new FormError('No'));
+		$this->assertThrows('invalid form', fn () => $this->fenced(static fn () => null));
+		$this->assertStored();
+	}
+
+	public function testAFormForAnAnonymousClassIsNoEntity(): void
+	{
+		$this->start();
+		$this->assertTrue($this->submit('new', new class {
+			public string $title = '';
+		})->isValid());
+	}
+
+	#[TestWith(['a precondition', false])]
+	#[TestWith(['a new entity before persist()', false])]
+	#[TestWith(['a message that carries a changed entity', false])]
+	#[TestWith(['a listener of the flush', false])]
+	#[TestWith(['a constraint on a changed entity', true])]
+	#[TestWith(['a change of another entity', true])]
+	public function testWhichValidationsAreRefused(string $kind, bool $isRefused): void
+	{
+		$this->start();
+		$validate = $this->app->service('validator')->validate(...);
+		$count = fn () => $this->post()->attempts++;
+		$this->app->entities->getEventManager()->addEventListener(Events::preUpdate, new class ($validate) {
+			public function __construct(private readonly Closure $validate)
+			{
+			}
+
+			public function preUpdate(object $event): void
+			{
+				($this->validate)($event->getObject());
+			}
+		});
+		$call = fn () => $this->fenced(fn () => match ($kind) {
+			'a precondition' => [$validate($this->post()), $count()],
+			'a new entity before persist()' =>
+				[$validate($new = new Comment()), $this->app->entities->persist($new), $count()],
+			'a message that carries a changed entity' => [$count(), $validate((object) ['post' => $this->post()])],
+			'a listener of the flush' => [$count(), $this->app->entities->flush()],
+			'a constraint on a changed entity' => [$count(), $validate(new class ([$this->post()]) {
+				public function __construct(#[Assert\Count(max: 1)] public array $posts)
+				{
+				}
+			})],
+			'a change of another entity' => [$count(), $validate(new Comment())],
+		});
+		if ($isRefused) {
+			$this->assertThrows('beside an unflushed change', $call);
+		} else {
+			$call();
+		}
+		$this->assertStored($isRefused ? [] : ['attempts' => [1]]);
+	}
+
+	#[TestWith(['nothing'])]
+	#[TestWith(['the entity'])]
+	#[TestWith(['what it refers to'])]
+	#[TestWith(['a cascade'])]
+	public function testManyValidationsCompareEachEntityOnlyAFewTimes(string $change): void
+	{
+		$this->start();
+		$this->app->other->exec("WITH RECURSIVE ids (id) AS (SELECT 3 UNION ALL SELECT id + 1 FROM ids WHERE id < 2000)
+			INSERT INTO edit_authors (id, name, visits) SELECT id, 'a', 0 FROM ids");
+		$entities = $this->app->entities;
+		$authors = $entities->getRepository(Author::class)->findAll();
+		// Each comparison of a decoded column calls this listener.
+		$entities->getEventManager()->addEventListener(Events::postLoad, $loads = new class {
+			public int $count = 0;
+
+			public function postLoad(): void
+			{
+				$this->count++;
+			}
+		});
+		$validate = $this->app->service('validator')->validate(...);
+		$call = fn () => $this->fenced(function () use ($authors, $validate, $change): void {
+			array_map($validate, $authors);
+			$label = new Label();
+			$label->id = 3;
+			match ($change) {
+				'nothing' => [$validate($this->post()), $this->post()->attempts++],
+				'the entity' => [$this->post()->attempts++, $validate($this->post())],
+				'what it refers to' => [$this->post()->attempts++, $validate($this->post()->comments[0])],
+				'a cascade' => [$this->post()->labels->add($label), $validate($label)],
+			};
+		});
+		if ($change === 'nothing') {
+			$call();
+		} else {
+			$this->assertThrows('beside an unflushed change', $call);
+		}
+		$this->assertSame([(int) ($change === 'nothing')], $this->app->column('SELECT attempts FROM edit_posts'));
+		$this->assertSame([1], $this->app->column('SELECT label_id FROM edit_links'));
+		$this->assertLessThan(10 * count($authors), $loads->count);
+	}
+
 	public function testTheFlushInsertsNoEntityOfAnInvalidForm(): void
 	{
 		$this->start();
@@ -93,47 +232,33 @@ final class FlushTest extends EditingTestCase
 		$this->assertStored(['title' => ['new']]);
 	}
 
-	public function testALaterFlushSavesWhatACallbackHasLeft(): void
+	#[TestWith(['callback'])]
+	#[TestWith(['synchronous handler'])]
+	public function testWhatTheWorkLeavesUnflushedOnlyGetsANotice(string $kind): void
 	{
 		$this->start();
-		$this->hold(fn () => $this->post()->attempts++);
-		$this->assertStored();
-		$this->app->entities->flush();
+		$call = fn (Closure $work) => $kind === 'callback'
+			? $this->hold($work)
+			: $this->app->dispatch(new Work($work), Shop::stamp('post:1'));
+		$call(fn () => [$this->post()->attempts++, $this->app->entities->flush()]);
+		$this->author()->visits++;
+		$call(fn () => [$this->post()->comments->count(), $this->app->entities->find(Author::class, 2)]);
+		$this->assertSame([], $this->notices());
+
+		$call(fn () => $this->post()->attempts++);
+		$this->assertSame([['lock' => 'post:1', 'changes' => Post::class . '::$attempts']], $this->notices());
 		$this->assertStored(['attempts' => [1]]);
-	}
-
-	public function testTheCallerFlushesItsOwnChanges(): void
-	{
-		$this->start();
-		$this->author()->visits++;
-		$this->app->entities->persist(new Comment('own'));
-		$this->hold(fn () => $this->post()->comments->count());
 		$this->app->entities->flush();
-		$this->assertStored(['visits' => [1, 0]]);
+		$this->assertStored(['attempts' => [2], 'visits' => [1, 0]]);
 	}
 
-	#[TestWith(['nothing', true])]
-	#[TestWith(['the same field', false])]
-	#[TestWith(['a new entity', false])]
-	#[TestWith(['a new member', false])]
-	#[TestWith(['the same collection', false])]
-	#[TestWith(['another entity', false])]
-	public function testOnlyItsOwnChangeMakesAFailedCallbackCloseTheManager(string $change, bool $isOpen): void
+	public function testAHandlerMayLeaveItsFlushToTheOwnerOfATransaction(): void
 	{
 		$this->start();
-		$this->author()->visits++;
-		$this->post()->addComment($member = new Comment('own'));
-		$this->app->entities->persist($new = new Comment('new'));
-		$problem = $this->failureOf(fn () => $this->fenced(fn () => [match ($change) {
-			'nothing' => $this->post()->comments->count(),
-			'the same field' => $this->author()->visits++,
-			'a new entity' => $new->text = 'x',
-			'a new member' => $member->text = 'x',
-			'the same collection' => $this->post()->addComment(new Comment('x')),
-			'another entity' => $this->app->entities->find(Author::class, 2)->visits++,
-		}, throw new DomainException()]));
-		$this->assertInstanceOf(DomainException::class, $problem);
-		$this->assertSame($isOpen, $this->app->entities->isOpen());
+		$work = new Work(fn () => $this->post()->attempts++);
+		$this->app->entities->wrapInTransaction(fn () => $this->app->dispatch($work, Shop::stamp()));
+		$this->assertStored(['attempts' => [1]]);
+		$this->assertSame([], $this->notices());
 	}
 
 	public function testAnImportKeepsNoInvalidRowsAlive(): void
@@ -154,10 +279,25 @@ final class FlushTest extends EditingTestCase
 
 	private function submit(string $value, ?object $entity = null, string $field = 'title'): FormInterface
 	{
+		return $this->submitAll([$field => $value], $entity ?? $this->post());
+	}
+
+	/** @param array<string, mixed> $input the form has a field for each key */
+	private function submitAll(array $input, object $data): FormInterface
+	{
 		$builder = $this->app->service('forms')
-			->createBuilder(data: $entity ?? $this->post(), options: ['validation_groups' => ['Default']]);
-		Fields::add($builder, $field);
-		return $builder->getForm()->submit([$field => $value]);
+			->createBuilder(data: $data, options: ['validation_groups' => ['Default']]);
+		foreach (array_keys($input) as $field) {
+			Fields::add($builder, $field);
+		}
+		return $builder->getForm()->submit($input);
+	}
+
+	/** @return list<array<string, string>> the context of each */
+	private function notices(): array
+	{
+		$isNotice = static fn (array $line): bool => $line['level'] === 'notice';
+		return array_column(array_filter($this->app->service('logger')->lines, $isNotice), 'context');
 	}
 
 	private function assertThrows(string $text, Closure $work): void
