@@ -17,7 +17,7 @@ class Card
 	public ?Card $parent = null;
 
 	/** @var Collection<int, Card> */
-	#[ORM\OneToMany(Card::class, mappedBy: 'parent', orphanRemoval: true)]
+	#[ORM\OneToMany(targetEntity: Card::class, mappedBy: 'parent', orphanRemoval: true)]
 	public Collection $children;
 
 	/** @var Collection<int, Note> */

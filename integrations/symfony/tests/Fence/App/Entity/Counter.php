@@ -17,7 +17,7 @@ class Counter
 	public int $n = 0;
 
 	/** @var Collection<int, Invoice> */
-	#[ORM\OneToMany(Invoice::class, mappedBy: 'counter')]
+	#[ORM\OneToMany(targetEntity: Invoice::class, mappedBy: 'counter')]
 	public Collection $invoices;
 
 	public function __construct()
