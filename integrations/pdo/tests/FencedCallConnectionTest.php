@@ -6,6 +6,7 @@ namespace RedisLock\Pdo\Tests;
 
 use Closure;
 use DomainException;
+use Exception;
 use Illuminate\Database\Eloquent\Model;
 use mysqli_driver;
 use mysqli_sql_exception;
@@ -27,7 +28,6 @@ use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Wrapper;
 use stdClass;
-use Throwable;
 use TypeError;
 
 /** Fenced::on() with each kind of connection. */
@@ -70,7 +70,7 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		$each = fn () => $this->fenced->each('a', (static fn () => yield from [10, 20, 40])(), $item);
 		$this->assertThrows(DomainException::class, 'no', $each);
 		$fails = fn () => [$this->db->add(), ($this->db->exec)('DELETE FROM none')];
-		$this->assertRunThrows(Throwable::class, 'none', $fails);
+		$this->assertRunThrows(Exception::class, $kind === 'codeigniter' ? 'has failed' : 'none', $fails);
 
 		$guard = new FenceGuard($this->pdo);
 		$guard->claim('old', 1_100_000_000_000_000);
@@ -110,7 +110,7 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		foreach (['before the write', 'before the commit'] as $count => $id) {
 			$kill = $this->killer();
 			$work = $count === 0 ? fn () => $this->db->add(1, $kill) : fn () => [$this->db->add(), $kill()];
-			$this->assertRunThrows(Throwable::class, '', fn () => $this->fenced->once($id, $work));
+			$this->assertRunThrows(Exception::class, '', fn () => $this->fenced->once($id, $work));
 			$this->assertSame($count, $this->stored());
 			if ($this->db->transaction === null) {
 				$this->assertRunThrows(PDOException::class, 'Connect again', self::refuse(...));
@@ -162,6 +162,7 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 
 	#[TestWith(['dbal'])]
 	#[TestWith(['eloquent'])]
+	#[TestWith(['cakephp'])]
 	public function testALayerReadsFromThePrimary(string $kind): void
 	{
 		$this->open('sqlite');
@@ -172,6 +173,8 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 	#[TestWith(['dbal', 'mysql'])]
 	#[TestWith(['dbal-mysqli', 'mysql'])]
 	#[TestWith(['eloquent', 'mysql'])]
+	#[TestWith(['cakephp', 'mysql'])]
+	#[TestWith(['codeigniter', 'mysql'])]
 	public function testALevelForOneTransactionReachesTheCallback(string $kind, string $driver): void
 	{
 		$this->openAs($kind, $driver);

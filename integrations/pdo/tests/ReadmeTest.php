@@ -51,9 +51,9 @@ final class ReadmeTest extends TestCase
 				eval($code);
 			})($code, $names, $fence);
 		};
-		if (str_contains($code, 'new Fenced($pdo)')) {
+		if (str_contains($code, 'Fenced::on($pdo)')) {
 			$redis = Locks::server();
-			$code = str_replace('new Fenced($pdo)', 'new Fenced($pdo, $redis->client())', $code);
+			$code = str_replace('Fenced::on($pdo)', 'Fenced::on($pdo, $redis->client())', $code);
 			eval($code);
 			(new FenceGuard($pdo))->claim('account:7', FenceGuard::MAX_FENCE);
 			try {

@@ -4,14 +4,17 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests\Support;
 
+use App\Database\Mysql;
+use Cake\Database\Connection as CakePhp;
+use Cake\Database\Driver;
 use Closure;
+use CodeIgniter\Database\MySQLi\Connection as CodeIgniter;
 use Doctrine\DBAL\Connections\PrimaryReadReplicaConnection;
 use Doctrine\DBAL\DriverManager;
 use Illuminate\Database\Capsule\Manager;
 use Illuminate\Database\DatabaseTransactionsManager;
 use mysqli;
 use PDO;
-use RedisLock\Pdo\Wrapper;
 
 /** A connection of one kind, as an application has it. */
 final class Db
@@ -23,7 +26,8 @@ final class Db
 		'dbal' => Server::DRIVERS,
 		'dbal-mysqli' => ['mysql'],
 		'eloquent' => Server::DRIVERS,
-		'wrapper' => Server::DRIVERS,
+		'cakephp' => Server::DRIVERS,
+		'codeigniter' => ['mysql'],
 	];
 
 	/**
@@ -85,19 +89,11 @@ final class Db
 			$db = self::capsule($dsn, $replica)->getConnection();
 			return new self($db, $db->scalar(...), $db->statement(...), $db->transaction(...));
 		}
-		$db = self::doctrine($kind, $dsn, $replica);
-		if ($kind !== 'wrapper') {
-			return $db;
-		}
-		$dbal = $db->connection;
-		$native = static function () use ($dbal): mixed {
-			if ($dbal instanceof PrimaryReadReplicaConnection) {
-				$dbal->ensureConnectedToPrimary();
-			}
-			return $dbal->getNativeConnection();
+		return match ($kind) {
+			'cakephp' => self::cakePhp($dsn, $replica),
+			'codeigniter' => self::codeIgniter($dsn),
+			'dbal', 'dbal-mysqli' => self::doctrine($kind, $dsn, $replica),
 		};
-		$reconnect = static fn () => $dbal->isTransactionActive() ? null : $dbal->close();
-		return new self(new Wrapper($native, $db->transaction, $reconnect), $db->value, $db->exec, $db->transaction);
 	}
 
 	public static function capsule(string $dsn, ?string $replica = null): Manager
@@ -145,6 +141,44 @@ final class Db
 			$db->setNestTransactionsWithSavepoints(true);
 		}
 		return new self($db, $db->fetchOne(...), $db->executeStatement(...), $db->transactional(...));
+	}
+
+	private static function cakePhp(string $dsn, ?string $replica): self
+	{
+		require_once __DIR__ . '/../Manual/cakephp_driver.php';
+		$settings = self::settings($dsn);
+		$settings['driver'] = match ($settings['driver']) {
+			'mysql' => Mysql::class,
+			'pgsql' => (new class extends Driver\Postgres {
+				public function getPdo(): PDO
+				{
+					return parent::getPdo();
+				}
+			})::class,
+			'sqlite' => (new class extends Driver\Sqlite {
+				public function getPdo(): PDO
+				{
+					return parent::getPdo();
+				}
+			})::class,
+		};
+		$read = $replica === null ? [] : ['read' => ['database' => self::settings($replica)['database']]];
+		$db = new CakePhp($settings + $read);
+		// Only the query builder reads from a replica.
+		$value = static fn (string $sql): mixed => (str_ends_with($sql, 'FROM writes WHERE id = 1') && $read !== []
+			? $db->selectQuery('value', 'writes')->where(['id' => 1])->execute()
+			: $db->execute($sql))->fetchAll()[0][0];
+		return new self(require __DIR__ . '/../Manual/cakephp.php', $value, $db->execute(...), $db->transactional(...));
+	}
+
+	private static function codeIgniter(string $dsn): self
+	{
+		require_once __DIR__ . '/codeigniter.php';
+		$settings = self::settings($dsn);
+		$db = new CodeIgniter($settings + ['hostname' => $settings['unix_socket'], 'charset' => 'utf8mb4']);
+		$value = static fn (string $sql): mixed => current($db->query($sql)->getRowArray());
+		$nested = static fn (Closure $work): array => [$db->transStart(), $work(), $db->transComplete()];
+		return new self(require __DIR__ . '/../Manual/codeigniter.php', $value, $db->query(...), $nested);
 	}
 
 	/** @return array<string, string> with Eloquent's names */

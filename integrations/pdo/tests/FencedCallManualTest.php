@@ -1,0 +1,70 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests;
+
+use Doctrine\ORM\Configuration;
+use Doctrine\ORM\EntityManager;
+use Doctrine\ORM\Mapping\Driver\AttributeDriver;
+use Exception;
+use PHPUnit\Framework\Attributes\DataProviderExternal;
+use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Pdo\Fenced;
+use RedisLock\Pdo\Tests\Manual\Account;
+use RedisLock\Pdo\Tests\Support\Db;
+use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
+use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Tests\Support\Environment;
+use RedisLock\Tests\Support\Php;
+use ReflectionFunction;
+
+/** The manual's code that needs a library or a database server. Db uses its descriptions of database layers. */
+final class FencedCallManualTest extends FencedCallTestCase
+{
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testTheOrmExampleDoesNotUseAnEntityFromBeforeTheLock(string $driver): void
+	{
+		$this->open($driver);
+		$configuration = new Configuration();
+		$configuration->setMetadataDriverImpl(new AttributeDriver([]));
+		if (PHP_VERSION_ID >= 80400) {
+			$configuration->enableNativeLazyObjects(true);
+		} else {
+			$configuration->setProxyDir(Environment::folder());
+			$configuration->setProxyNamespace('Proxies');
+		}
+		$entityManager = new EntityManager(Db::open('dbal', $this->server->dsn)->connection, $configuration);
+		$fenced = Fenced::on($entityManager->getConnection(), $this->redis->client());
+		$id = 1;
+		$cents = 5;
+		$this->assertSame(0, $entityManager->find(Account::class, $id)->cents);
+		$this->add(100);
+		require __DIR__ . '/Manual/orm.php';
+		$this->assertSame(105, $this->stored());
+	}
+
+	#[TestWith(['mysql'])]
+	public function testTheShutdownFunctionRecordsAFatalError(string $driver): void
+	{
+		$this->open($driver);
+		$command = [...Php::command(), __DIR__ . '/Manual/shutdown.php', $this->server->dsn, $this->redis->dsn()];
+		exec(implode(' ', array_map(escapeshellarg(...), $command)) . ' 2>&1', $output, $status);
+		$this->assertSame([255, 7], [$status, $this->stored()], implode("\n", $output));
+	}
+
+	public function testCodeIgniterStaysInOrderOnMysql(): void
+	{
+		$this->open('mysql');
+		$db = Db::open('codeigniter', $this->server->dsn);
+		$layer = (new ReflectionFunction($db->exec))->getClosureThis();
+		$fenced = Fenced::on($db->connection, $this->redis->client());
+		foreach ([$layer->transBegin(...), fn () => $layer->transRollback()] as $misuse) {
+			$run = fn () => $fenced->run('a', fn () => [$db->add(), $misuse()]);
+			$this->assertThrows(Exception::class, 'transaction', $run);
+			$this->assertSame(0, $layer->transDepth);
+		}
+		$fenced->run('a', $db->add(...));
+		$this->assertSame(1, $this->stored());
+	}
+}

@@ -1,0 +1,11 @@
+<?php
+
+declare(strict_types=1);
+
+$wrapper = new RedisLock\Pdo\Wrapper(
+	native: $db->getDriver()->getPdo(...),
+	transaction: $db->transactional(...),
+	reconnect: fn () => $db->inTransaction() ? null : $db->getDriver()->disconnect(),
+);
+
+return $wrapper;
