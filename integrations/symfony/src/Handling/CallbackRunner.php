@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Handling;
 
 use Closure;
 use Psr\Log\LoggerInterface;
+use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\FailureException;
@@ -42,21 +43,41 @@ final class CallbackRunner
 	) {
 	}
 
-	/** @param Closure(MessageLock): mixed $callback */
-	public function run(LockStamp $options, Closure $callback, string $label): mixed
-	{
-		$result = null;
-		// The result bypasses Locker, which would take a returned envelope for that of its message.
-		$handler = static function (MessageLock $lock) use ($callback, &$result): void {
-			$result = $callback($lock);
-		};
-		$run = function () use ($options, $callback, $label, $handler): void {
-			// For the handler or the callback that calls run(), if there is one.
+	/**
+	 * @param array<mixed> $names as the application has passed them
+	 * @param Closure(string, float): LockStamp $options returns the options for one name, with that wait
+	 * @param Closure(list<MessageLock>): mixed $callback gets one lock for each name
+	 * @param bool $areKept whether a bus's transaction keeps each lock until its commit, so that none can be given back
+	 */
+	public function run(
+		array $names,
+		float $wait,
+		Closure $options,
+		Closure $callback,
+		string $label,
+		bool $areKept,
+	): mixed {
+		$sorted = AllLocks::sorted($names);
+		$locks = [];
+		$whole = Work::ofCallback($callback, $label, $sorted);
+		$take = function (string $name, float $wait, Closure $next, bool $last) use ($options, $whole, &$locks): void {
+			// For the handler or the callback that calls run(), if there is one, and for the earlier locks of the list.
 			$this->checkpoints->beforeDispatch();
-			$required = $this->requirements->requirement($options->name, $options);
-			$work = Work::ofCallback($callback, $label);
+			$required = $this->requirements->requirement($name, $options($name, $wait));
+			$work = $last ? $whole : Work::ofFurtherLocks($whole->label());
+			$handler = static function (MessageLock $lock) use ($next, &$locks): void {
+				$locks[$lock->name] = $lock;
+				$next();
+			};
 			$this->dispatches->run(null, false, fn (Dispatch $in) => $this->lock($in, $required, $work, $handler));
 		};
+		$result = null;
+		// The result bypasses Locker, which would take a returned envelope for that of its message.
+		$underAll = static function () use ($names, $callback, &$locks, &$result): void {
+			$result = $callback(array_map(static fn (string $name) => $locks[$name], array_values($names)));
+		};
+		$all = new AllLocks($sorted, $take, static fn ($problem) => $problem instanceof LockHeldElsewhereException);
+		$run = static fn () => $areKept ? $all->runInOrder($wait, $underAll) : $all->run($wait, $underAll);
 		$this->deferMessagesOf($run, $label);
 		return $result;
 	}

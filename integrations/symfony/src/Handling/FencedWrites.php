@@ -16,7 +16,6 @@ use RedisLock\Pdo\Writes\SuccessorCheck;
 use RedisLock\Symfony\Config\IgnoredLockException;
 use RedisLock\Symfony\Config\Prefix;
 use RedisLock\Symfony\Config\Tenants;
-use RedisLock\Symfony\Messenger\SkipEntityReloadStamp;
 use RedisLock\Symfony\Once\OnceTransaction;
 use RedisLock\Symfony\Reload\OutdatedEntities;
 use RedisLock\Symfony\Reload\Reloader;
@@ -222,10 +221,10 @@ final class FencedWrites
 			$hasCompared = false;
 		}
 		array_map($this->databases->primary(...), $this->databases->names);
-		if ($hasCompared || $work->envelope?->last(SkipEntityReloadStamp::class) !== null) {
+		if ($hasCompared || $work->skipsReload()) {
 			return false;
 		}
-		$this->reloader->reload($work->subject());
+		$this->reloader->reload($work->subject(), $work->names);
 		return true;
 	}
 

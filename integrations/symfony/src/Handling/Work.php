@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Handling;
 
 use Closure;
 use RedisLock\Common\Support\Printable;
+use RedisLock\Symfony\Messenger\SkipEntityReloadStamp;
 use RedisLock\Symfony\Requeueing\MessageLabel;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
@@ -18,10 +19,12 @@ use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
  */
 final class Work
 {
+	/** @param list<string> $names the locks of a callback */
 	private function __construct(
 		public readonly ?Envelope $envelope,
 		public readonly ?Closure $callback = null,
 		private readonly string $label = '',
+		public readonly array $names = [],
 	) {
 	}
 
@@ -30,9 +33,16 @@ final class Work
 		return new self($envelope);
 	}
 
-	public static function ofCallback(Closure $callback, string $label): self
+	/** @param list<string> $names */
+	public static function ofCallback(Closure $callback, string $label, array $names): self
 	{
-		return new self(null, $callback, $label);
+		return new self(null, $callback, $label, $names);
+	}
+
+	/** For each lock of a callback's list but the last. */
+	public static function ofFurtherLocks(string $label): self
+	{
+		return new self(null, null, $label);
 	}
 
 	/** Whether a batch handler has only put the message aside, and acknowledges it later. */
@@ -45,6 +55,14 @@ final class Work
 	public function subject(): object
 	{
 		return $this->envelope?->getMessage() ?? $this;
+	}
+
+	/** The entities are only reloaded once all locks of a list are held, because a rival may change them until then. */
+	public function skipsReload(): bool
+	{
+		return $this->envelope === null
+			? $this->callback === null
+			: $this->envelope->last(SkipEntityReloadStamp::class) !== null;
 	}
 
 	public function isInWorker(): bool

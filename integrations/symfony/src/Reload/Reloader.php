@@ -27,13 +27,14 @@ final class Reloader
 	/**
 	 * Call it once the message's claim applies.
 	 *
+	 * @param list<string> $locks as for Subject
 	 * @throws OptimisticLockException if an entity cannot be brought up to date
 	 */
-	public function reload(object $message): void
+	public function reload(object $message, array $locks): void
 	{
 		$managers = $this->openManagers();
 		$checkUser = $this->sessionUser?->watchReload($managers);
-		$subject = new Subject($this->databases->names[0], $message);
+		$subject = new Subject($this->databases->names[0], $message, $locks);
 		$conflicts = [];
 		$conflicting = [];
 		$maps = [];

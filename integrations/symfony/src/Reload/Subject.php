@@ -30,9 +30,14 @@ final class Subject
 	/** @var WeakMap<object, true> an answer outlives the reload, which may replace the value that it rests on */
 	private WeakMap $concerned;
 
-	public function __construct(private readonly string $connection, private readonly object $message)
+	/** @var list<string> */
+	private readonly array $locks;
+
+	/** @param list<string> $locks the names of the work's locks, or none if it only has the innermost lock */
+	public function __construct(private readonly string $connection, private readonly object $message, array $locks)
 	{
 		$this->claim = array_reverse(Scope::claimsOn($connection))[0] ?? null;
+		$this->locks = $locks ?: [$this->claim->name ?? ''];
 		$this->concerned = new WeakMap();
 	}
 
@@ -151,16 +156,18 @@ final class Subject
 		return false;
 	}
 
-	/** @return list<string> the text before each place where the lock's name has this ID as a word */
+	/** @return list<string> the text before each place where a lock's name has this ID as a word */
 	private function wordsBefore(mixed $id): array
 	{
-		$name = $this->claim->name ?? '';
 		$text = self::text($id);
-		if (stripos($name, $text) === false) {
-			return [];
+		$words = [];
+		foreach ($this->locks as $name) {
+			if (stripos($name, $text) !== false) {
+				$parts = preg_split('/(?<![[:alnum:]])' . preg_quote($text, '/') . '(?![[:alnum:]])/i', $name);
+				array_push($words, ...($parts === false ? [''] : array_slice($parts, 0, -1)));
+			}
 		}
-		$parts = preg_split('/(?<![[:alnum:]])' . preg_quote($text, '/') . '(?![[:alnum:]])/i', $name);
-		return $parts === false ? [''] : array_slice($parts, 0, -1);
+		return $words;
 	}
 
 	private static function text(mixed $id): string

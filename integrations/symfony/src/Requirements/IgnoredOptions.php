@@ -114,8 +114,7 @@ final class IgnoredOptions
 			yield new Report(
 				'option-ignored',
 				"$nearest has more than one #[Locked] attribute, but a message has only one lock",
-				'To hold several locks, remove the attributes, and nest calls of Fenced::run() in the handler, '
-					. 'in a fixed order.',
+				'To hold several locks, remove the attributes, and pass their names to Fenced::run() in the handler.',
 			);
 		}
 		$name = $stated[$nearest]['name'] ?? null;

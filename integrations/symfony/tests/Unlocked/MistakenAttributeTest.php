@@ -78,7 +78,7 @@ final class MistakenAttributeTest extends TestCase
 	}
 
 	#[TestWith([WithVariable::class, 'in braces'])]
-	#[TestWith([WithTwo::class, 'nest calls of Fenced::run()'])]
+	#[TestWith([WithTwo::class, 'pass their names to Fenced::run()'])]
 	public function testTheContainerDoesNotCompile(string $class, string $remedy): void
 	{
 		$this->expectException(LogicException::class);
