@@ -62,12 +62,8 @@ final class Checks
 	 */
 	public function ofPlainCall(array $claims): array
 	{
-		if ($this->raw->driver !== 'pgsql') {
-			return $this->ofCommit($claims);
-		}
 		[$before, $after] = $this->raw->switchOfRole(isCheck: true);
-		$check = fn (Claim $claim): string => $this->dialect->assertionAsWriter($claim->resource, $claim->fence);
-		return [...$before, ...array_map($check, Claim::sorted($claims)), ...$after];
+		return [...$before, ...(new LockRows($this->raw, $claims))->check(), ...$after];
 	}
 
 	/**

@@ -67,22 +67,34 @@ final class FenceTable
 	 * @param bool $thenBegin as for Dialect::aroundClaim()
 	 * @param list<string> $then statements that follow, in the same message unless a replica must catch up first
 	 * @param bool $hasBegun an empty transaction is open. On MariaDB, a new one would lack its SET TRANSACTION
+	 * @param bool $isPlain the claims are new, and those of one plain call
 	 */
-	public function claim(array $claims, bool $thenBegin, array $then = [], bool $hasBegun = false): void
-	{
+	public function claim(
+		array $claims,
+		bool $thenBegin,
+		array $then = [],
+		bool $hasBegun = false,
+		bool $isPlain = false,
+	): void {
 		$this->raw->forgetRole();
 		$this->raw->route();
 		[$begin, $end] = $this->dialect->aroundClaim($thenBegin && !$this->raw->hasReplica());
 		$end = [...$end, ...($this->raw->hasReplica() ? [] : $then)];
 		$stored = $this->storedBefore($claims);
-		$send = function (bool $short, bool $again) use ($claims, $stored, $begin, $end, &$hasBegun): void {
+		$send = function (bool $short, bool $again) use ($claims, $stored, $isPlain, $begin, $end, &$hasBegun): void {
 			if ($hasBegun || ($again && $this->dialect::SURVIVES_ASSERTION)) {
 				// Stay in the transaction, because a new one on MySQL would lack the caller's SET TRANSACTION.
 				$begin = [];
 			} elseif ($again) {
 				$this->raw->rollBack(isOurs: true);
 			}
-			$this->raw->send([...$begin, ...$this->claiming($claims, $stored, $short), ...$end]);
+			$claiming = $isPlain
+				? (new LockRows($this->raw, $claims))->claim()
+				: $this->claiming($claims, $stored, $short);
+			// The floor is read last, because a clean-up raises the floor before it deletes one of these rows.
+			$smallest = min([Limits::MAX_FENCE, ...array_column($claims, 'fence')]);
+			$floor = $this->dialect->assertion('', "<= $smallest", lock: false);
+			$this->raw->send([...$begin, ...$claiming, $floor, ...$end]);
 		};
 		for ($attempt = 1;; $attempt++) {
 			try {
@@ -306,7 +318,7 @@ final class FenceTable
 	/**
 	 * @param array<Claim> $claims
 	 * @param array<Claim> $stored as for FenceReader::refusalOr()
-	 * @return list<string> the statements inside the transaction of claim()
+	 * @return list<string> the statements of claim() that record and check them
 	 */
 	private function claiming(array $claims, array $stored, bool $short): array
 	{
@@ -316,12 +328,7 @@ final class FenceTable
 		foreach (Claim::sorted($claims) as $claim) {
 			array_push($statements, ...(new LockRow($this->dialect, $claim))->record($short));
 		}
-		$statements = [...$statements, ...$this->checks->statements($claims, $short)];
-		// The floor is read last, because a clean-up raises the floor before it deletes one of these rows.
-		foreach ($claims as $claim) {
-			$statements[] = $this->dialect->assertion('', "<= $claim->fence", lock: false);
-		}
-		return $statements;
+		return [...$statements, ...$this->checks->statements($claims, $short)];
 	}
 
 	/**

@@ -132,7 +132,7 @@ final class FencedTransaction
 		$chains = $refusing === null && $this->canChain();
 		$claim = function (array $begin) use ($claims, $chains): void {
 			// The chain replaces the first statement, which would begin the transaction.
-			$this->table->claim($claims, $chains, array_slice(array_values($begin), $chains ? 1 : 0));
+			$this->table->claim($claims, $chains, array_slice(array_values($begin), $chains ? 1 : 0), isPlain: true);
 		};
 		$boundaries = $refusing?->with([], $checks)
 			?? $dialect->boundaries($dialect::BEGIN_WRITING)->with($checks, $checks);
@@ -144,9 +144,10 @@ final class FencedTransaction
 	{
 		$begin = $this->raw->send(...);
 		if ($claimsFirst && $this->canChain()) {
-			$begin = fn (array $first) => $this->table->claim($claims, true, array_values($first), hasBegun: true);
+			$begin = fn (array $first) =>
+				$this->table->claim($claims, true, array_values($first), hasBegun: true, isPlain: true);
 		} elseif ($claimsFirst) {
-			$this->table->claim($claims, thenBegin: false);
+			$this->table->claim($claims, thenBegin: false, isPlain: true);
 		}
 		Atomic::runInLayer($this->raw, $layer, $this->boundariesInLayer($claims), $begin, $work);
 	}
