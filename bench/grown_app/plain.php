@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-// One read and two writes in plain PHP. The control locks the order's row.
+// Plain PHP reads and writes one order, and then a hundred at once. The control locks their rows.
 
 namespace RedisLock\Bench\Grown;
 
@@ -33,9 +33,30 @@ $call = static function () use ($meter): void {
 		$fenced->run('order:7', $work);
 	}
 };
+$callWithMany = static function () use ($meter): void {
+	static $pdo, $fenced;
+	$pdo ??= $meter->database->connect();
+	$ids = range(1, 100);
+	$work = static function (string $clause = '') use ($pdo, $ids): void {
+		$rows = 'id IN (' . implode(', ', array_fill(0, count($ids), '?')) . ')';
+		$read = $pdo->prepare("SELECT id, cents FROM orders WHERE $rows ORDER BY id$clause");
+		$read->execute($ids);
+		$read->fetchAll();
+		$pdo->prepare("UPDATE orders SET cents = cents + 1 WHERE $rows")->execute($ids);
+	};
+	if ($meter->column === 'control') {
+		$pdo->beginTransaction();
+		$work(' FOR UPDATE');
+		$pdo->commit();
+	} else {
+		$fenced ??= new Fenced($pdo, new Client('redis://127.0.0.1:' . getenv('TEST_REDIS_PORT')));
+		$fenced->run(array_map(static fn (int $id): string => "order:$id", $ids), $work);
+	}
+};
 $costs = [];
 if ($meter->column === 'control' || class_exists(Fenced::class)) {
 	$costs['the plain call in a worker'] = $meter->worker($call);
 	$costs['the plain call in a request'] = $meter->request($call);
+	$costs['the plain call with 100 locks'] = $meter->worker($callWithMany);
 }
 echo json_encode($costs);
