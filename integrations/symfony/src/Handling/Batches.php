@@ -10,11 +10,13 @@ use RedisLock\Symfony\Requeueing\MessageLabel;
 use RedisLock\Symfony\Requirements\Requirements;
 use RedisLock\Symfony\Support\Connections;
 use RedisLock\Symfony\Writes\Databases;
+use RuntimeException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\MessageBusInterface;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\FlushBatchHandlersStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
 use Throwable;
 use WeakMap;
@@ -34,6 +36,7 @@ final class Batches
 	/** @param Closure(): ?Databases $databases null without Doctrine */
 	public function __construct(
 		private readonly Requirements $requirements,
+		private readonly Dispatches $dispatches,
 		private readonly Connections $connections,
 		private readonly Closure $databases,
 	) {
@@ -65,7 +68,7 @@ final class Batches
 				$batch[] = [$stamp, $envelope, $held, $bus];
 			}
 		}
-		$this->clearEntities(self::process($batch));
+		$this->clearEntities($this->process($batch));
 	}
 
 	/** @return Envelope|null the waiting message whose lock this one needs */
@@ -92,21 +95,24 @@ final class Batches
 	 * @param list<array{AckStamp, Envelope, HeldLock, Closure(): MessageBusInterface}> $batch
 	 * @return bool whether a message has failed
 	 */
-	private static function process(array $batch): bool
+	private function process(array $batch): bool
 	{
-		[$lastStamp, $last, , $bus] = $batch[count($batch) - 1];
-		try {
-			$bus()->dispatch($last->with(new FlushBatchHandlersStamp(true)));
-		} catch (Throwable $problem) {
-			foreach ($batch as [$stamp, $envelope, $held]) {
-				// Like the worker, blame the last message even if it was acknowledged before a commit failed.
-				if ($held->hasFailed === null || ($stamp === $lastStamp && !$held->hasFailed)) {
-					$stamp->ack($envelope->withoutAll(NoAutoAckStamp::class), $problem);
-				}
+		[, $last, , $bus] = $batch[count($batch) - 1];
+		$failure = $this->dispatches->acknowledgeAfter(static function () use ($last, $bus): ?Throwable {
+			try {
+				$bus()->dispatch($last->with(new FlushBatchHandlersStamp(true)));
+				return null;
+			} catch (Throwable $problem) {
+				// Wrap it, because a worker retries the envelope that an exception carries, which is the last one.
+				return new RuntimeException("The batch has failed: {$problem->getMessage()}", 0, $problem);
 			}
-			return true;
+		});
+		foreach ($failure === null ? [] : $batch as [$stamp, $envelope, $held]) {
+			if ($held->hasFailed === null) {
+				$stamp->ack($envelope->withoutAll(NoAutoAckStamp::class)->withoutAll(HandledStamp::class), $failure);
+			}
 		}
-		return array_filter($batch, static fn (array $one): bool => $one[2]->hasFailed === true) !== [];
+		return $failure !== null || in_array(true, array_column(array_column($batch, 2), 'hasFailed'), true);
 	}
 
 	/** Doctrine only clears its managers after the acknowledgements, which is too late for the next message. */

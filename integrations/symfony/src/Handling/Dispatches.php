@@ -32,6 +32,9 @@ final class Dispatches
 	/** @var WeakMap<HeldLock, true>|null the locks of a worker's messages, for as long as their envelopes exist */
 	private ?WeakMap $unacknowledged = null;
 
+	/** @var list<array{AckStamp, Envelope, ?Throwable}>|null acknowledgements that wait for the end of a flush */
+	private ?array $heldBack = null;
+
 	public function __construct(private readonly Checkpoints $checkpoints, private readonly Connections $connections)
 	{
 	}
@@ -84,8 +87,33 @@ final class Dispatches
 				}
 			}
 			Uninterrupted::run(fn () => $this->finish($held, $problem));
-			$stamp->ack($envelope, $problem);
+			if ($this->heldBack === null) {
+				$stamp->ack($envelope, $problem);
+			} else {
+				$this->heldBack[] = [$stamp, $envelope, $problem];
+			}
 		});
+	}
+
+	/**
+	 * Holds acknowledgements back until a batch's flush has ended, because a middleware may yet roll it back.
+	 *
+	 * @param Closure(): ?Throwable $flush returns its failure
+	 */
+	public function acknowledgeAfter(Closure $flush): ?Throwable
+	{
+		$this->heldBack = [];
+		try {
+			$failure = $flush();
+			$acknowledgements = $this->heldBack ?? [];
+		} finally {
+			$this->heldBack = null;
+		}
+		foreach ($acknowledgements as [$stamp, $envelope, $problem]) {
+			$envelope = $failure === null ? $envelope : $envelope->withoutAll(HandledStamp::class);
+			$stamp->ack($envelope, $problem ?? $failure);
+		}
+		return $failure;
 	}
 
 	/** Whether a handler of this process has the lock, or a message that waits in a batch. */

@@ -87,6 +87,22 @@ final class BatchOrderTest extends FenceTestCase
 		$shop->queue(new Work($next), Shop::stamp());
 		$failures = array_values(array_diff($shop->consume(), ['handled']));
 		$this->assertSame([[$fate], ['next']], [$failures, $shop->notes()]);
-		$this->assertSame([], $shop->column('SELECT id FROM messenger_messages'));
+		$this->assertSame([2, []], [$attempts, $shop->column('SELECT id FROM messenger_messages')]);
+	}
+
+	#[TestWith([true])]
+	#[TestWith([false])]
+	public function testAnAcknowledgedBatchThatTheBusRollsBackIsRetried(bool $isFenced): void
+	{
+		$shop = $this->shop(settings: ['middleware' => ['doctrine_transaction']]);
+		$bodies = ['twin', 'twin', 'first'];
+		$first = static function ($db, $entities) use (&$bodies): void {
+			foreach (array_splice($bodies, 0, 2) as $body) {
+				$entities->persist(new Note($body));
+			}
+		};
+		$shop->queue(new BatchWork(new Work($first)), Shop::stamp('a', $isFenced));
+		$shop->queue(new Work(), Shop::stamp('a', $isFenced));
+		$this->assertSame([['PDOException', 'handled', 'handled'], ['first']], [$shop->consume(), $shop->notes()]);
 	}
 }
