@@ -60,7 +60,9 @@ final class Steps
 		foreach ($steps as $index => [$name, $inner]) {
 			$this->pause();
 			$place = "$path/$index";
-			$result = $inner === [] ? $this->single($name, $order, $place) : $this->block($name, $inner, $order, $place);
+			$result = $inner === []
+				? $this->single($name, $order, $place)
+				: $this->block($name, $inner, $order, $place);
 			$this->results[] = ["$place $name", json_encode($result), $order->toJson()];
 		}
 		$this->pause();
