@@ -68,6 +68,24 @@ final class FilteredRelationsTest extends DatabaseTestCase
 		$this->assertSame($ids, $counter->notes->modelKeys());
 	}
 
+	public function testAGroupedRelationKeepsItsGroups(): void
+	{
+		$group = static fn ($job) => $job->data->setRelation('notes', $job->data->notes->groupBy('counter_id'));
+		$counter = $this->seenAfter(Counter::with('notes')->find(1), $group, self::RIVAL);
+		$this->assertSame(['paid!', 'b!', 'c!'], $counter->notes[1]->pluck('body')->all());
+	}
+
+	public function testOnlyTheFilteredOneOfSeveralOwnersGainsNoMember(): void
+	{
+		$this->database->pdo->exec("INSERT INTO notes VALUES (5, 'd', 2)");
+		$holder = Counter::find(1);
+		Counter::resolveRelationUsing('peers', static fn (Counter $one) => $one->hasMany(Counter::class, 'n', 'n'));
+		$filter = static fn ($job) => $job->data->peers->find(1)->notes->shift();
+		$rival = self::RIVAL . "; INSERT INTO notes VALUES (6, 'e', 2)";
+		$peers = $this->seenAfter($holder->load('peers.notes'), $filter, $rival)->peers;
+		$this->assertSame([[2, 3], [5, 6]], $peers->map(static fn ($one) => $one->notes->modelKeys())->all());
+	}
+
 	public function testASingleModelThatWasRemovedStaysAway(): void
 	{
 		$note = Counter::find(1)->notes[0]->load('counter');

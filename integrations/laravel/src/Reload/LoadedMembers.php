@@ -45,19 +45,12 @@ final class LoadedMembers
 		if (!$relation instanceof Relation) {
 			return;
 		}
-		// Skip a relation with its own match(), because a second call of that method could change its result.
-		if (!str_starts_with((new ReflectionMethod($relation, 'match'))->class, 'Illuminate\\')) {
-			return;
-		}
 		[$owners, $name] = $frames[$at]['args'];
 		$weak = WeakReference::create($relation);
 		$relation->getQuery()->afterQuery(static function (mixed $found) use ($weak, $owners, $name): void {
-			if ($found instanceof Collection) {
-				// Use copies, because the application's builder may still drop some of the rows.
-				$copies = array_map(static fn (Model $one): Model => clone $one, $owners);
-				foreach ($weak->get()?->match($copies, $found, $name) ?? [] as $index => $copy) {
-					self::add($owners[$index], (string) $name, $copy->getRelations()[$name] ?? null);
-				}
+			$relation = $weak->get();
+			if ($relation !== null && $found instanceof Collection) {
+				self::addMatches($relation, $owners, (string) $name, $found);
 			}
 		});
 	}
@@ -75,6 +68,27 @@ final class LoadedMembers
 			RowKey::byIdentity($model->getRelation($name)),
 		);
 		return $removed !== [] && array_intersect_key($removed, RowKey::byIdentity($current)) !== [];
+	}
+
+	/**
+	 * @param Relation<Model, Model, mixed> $relation
+	 * @param array<Model> $owners
+	 * @param Collection<int, Model> $found the rows for all of them
+	 */
+	private static function addMatches(Relation $relation, array $owners, string $name, Collection $found): void
+	{
+		if (count($owners) === 1 && (reset($owners)->getRelations()[$name] ?? null) instanceof Collection) {
+			self::add(reset($owners), $name, $found);
+			return;
+		}
+		// Skip a relation with its own match(), because a second call of that method could change its result.
+		if (str_starts_with((new ReflectionMethod($relation, 'match'))->class, 'Illuminate\\')) {
+			// Use copies, because the application's builder may still drop some of the rows.
+			$copies = array_map(static fn (Model $one): Model => clone $one, $owners);
+			foreach ($relation->match($copies, $found, $name) as $index => $copy) {
+				self::add($owners[$index], $name, $copy->getRelations()[$name] ?? null);
+			}
+		}
 	}
 
 	private static function add(Model $owner, string $name, mixed $related): void
