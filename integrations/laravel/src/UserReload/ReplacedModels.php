@@ -7,8 +7,6 @@ namespace RedisLock\Laravel\UserReload;
 use Composer\Autoload\ClassLoader;
 use Illuminate\Database\Eloquent\Collection;
 use Illuminate\Database\Eloquent\Model;
-use Illuminate\Database\Eloquent\Relations\Pivot;
-use Illuminate\Support\Arr;
 use Illuminate\Support\Str;
 use LogicException;
 use RedisLock\Laravel\Reload\Merge;
@@ -181,7 +179,7 @@ final class ReplacedModels
 	/** @return array<string, mixed> by name. They hold no flags, but notes such as an audit's last event */
 	private static function propertiesOfPackages(Model $model): array
 	{
-		$properties = get_class_vars(Pivot::class);
+		$properties = [];
 		$vendors = array_map(
 			static fn (string $folder): string => (realpath($folder) ?: $folder) . DIRECTORY_SEPARATOR,
 			[base_path('vendor'), ...array_keys(ClassLoader::getRegisteredLoaders())],
@@ -238,13 +236,6 @@ final class ReplacedModels
 		$columns = array_keys(array_diff_key($new->getAttributes(), $old->getAttributes()));
 		$accessors = array_diff($new->getAppends(), $old->getAppends());
 		$hidden = [...$old->getHidden(), ...$columns, ...$relations, ...$accessors];
-		foreach ($columns === [] ? [] : $new->getAppends() as $accessor) {
-			$partial = (clone $new)->setRawAttributes(Arr::except($new->getAttributes(), $columns));
-			$isAlike = static fn (): bool => json_encode($partial->$accessor) === json_encode((clone $new)->$accessor);
-			if (!rescue($isAlike, false, report: false)) {
-				$hidden[] = $accessor;
-			}
-		}
 		$new->makeHidden(array_values(array_diff($hidden, $new->getHidden())));
 		$new->setVisible($old->getVisible() ?: $new->getVisible());
 		return [$new->getHidden(), $new->getVisible()] !== $before;
