@@ -7,7 +7,6 @@ namespace RedisLock\Symfony\Bench;
 
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\Shop;
-use RuntimeException;
 use Symfony\Component\Messenger\MessageBusInterface;
 
 const FEW = 200;
@@ -21,19 +20,7 @@ require $autoloader;
 require __DIR__ . '/Count.php';
 require __DIR__ . '/CountHandler.php';
 require __DIR__ . '/Kernel.php';
-
-/** Returns the instructions since the last call, which callgrind writes at each getppid(). */
-function instructions(string $file): float
-{
-	// @phpstan-ignore function.resultUnused
-	posix_getppid();
-	$dumps = glob("$file.*") ?: [];
-	natsort($dumps);
-	if (preg_match('/^totals: (\d+)/m', (string) file_get_contents((string) end($dumps)), $match) !== 1) {
-		throw new RuntimeException('Nothing was measured');
-	}
-	return (float) $match[1];
-}
+require __DIR__ . '/instructions.php';
 
 /** Returns the instructions of one warm message. */
 function costOf(Count $message, string $environment, string $file): float
