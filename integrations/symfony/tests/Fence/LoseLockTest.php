@@ -12,6 +12,7 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\Group;
 use RedisLock\MutexFactory;
 use RedisLock\Pdo\Schema;
+use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Testing\InteractsWithLocks;
 use RedisLock\Symfony\Tests\Fence\App\CounterPage;
@@ -73,6 +74,27 @@ final class LoseLockTest extends KernelTestCase
 			self::handle($way);
 			$this->assertSame($before + 1, self::counter());
 		}
+	}
+
+	public function testEitherLockOfAListCanBeLostOrHeld(): void
+	{
+		$this->start('sqlite', ['fenced' => true, 'dama' => true]);
+		$add = static fn () => self::add(self::db());
+		$run = static fn () => self::getContainer()->get('fenced')->run(['b', 'a'], $add);
+		foreach (['a', 'b'] as $name) {
+			$this->assertNull($this->loseLock($name, $run));
+		}
+		$rival = self::getContainer()->get(MutexFactory::class)->lock('b', 60);
+		$rival->acquire();
+		try {
+			$run();
+			$this->fail('The callback has run');
+		} catch (LockHeldElsewhereException $busy) {
+			$this->assertSame(['b', 0], [$busy->lock, self::counter()]);
+		}
+		$rival->release();
+		$run();
+		$this->assertSame(1, self::counter());
 	}
 
 	public function testTheHandlerReadsAndThenLosesTheRealLock(): void
