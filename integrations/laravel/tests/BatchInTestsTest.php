@@ -35,13 +35,19 @@ final class BatchInTestsTest extends RunTestCase
 	public function testTheApplicationsOwnTransactionIsStillRefused(bool $hasTransaction): void
 	{
 		$this->prepare('sqlite', $hasTransaction);
-		$inside = static fn () => self::batch(static fn () => DB::transaction(self::addUnderLock(...)))->dispatch();
-		$around = static fn () => DB::transaction(static fn () => self::batch(self::addUnderLock(...))->dispatch());
-		$after = static fn () =>
-			[self::batch(static fn () => null)->dispatch(), DB::transaction(self::addUnderLock(...))];
-		foreach ([$inside, $around, $after] as $call) {
-			$this->assertThrows($call, LogicException::class, 'cannot start inside a transaction');
-		}
+		$refusals = 0;
+		// Catch it in the job, because some versions of Laravel swallow the exceptions of a synchronous batch.
+		$try = static function () use (&$refusals): void {
+			try {
+				self::addUnderLock();
+			} catch (LogicException $problem) {
+				$refusals += (int) str_contains($problem->getMessage(), 'cannot start inside a transaction');
+			}
+		};
+		self::batch(static fn () => DB::transaction($try))->dispatch();
+		DB::transaction(static fn () => self::batch($try)->dispatch());
+		DB::transaction($try);
+		$this->assertSame(3, $refusals);
 	}
 
 	public static function addUnderLock(): void
