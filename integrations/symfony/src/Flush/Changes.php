@@ -7,6 +7,7 @@ namespace RedisLock\Symfony\Flush;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\PersistentCollection;
 use RedisLock\Symfony\Reload\Unflushed;
+use RedisLock\Symfony\Writes\Databases;
 use SplObjectStorage;
 
 /**
@@ -24,6 +25,9 @@ final class Changes
 	{
 		$values = [];
 		foreach ($managers as $manager) {
+			if (!Databases::hasEntities($manager)) {
+				continue;
+			}
 			$unit = $manager->getUnitOfWork();
 			$keys = array_keys(Unflushed::in([$manager], ifPersisted: true));
 			$entities = [];

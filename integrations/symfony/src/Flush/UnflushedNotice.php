@@ -38,6 +38,9 @@ final class UnflushedNotice
 	/** @param Changes $before those from before the work */
 	public function log(Changes $before, string $lock): void
 	{
+		if (!$this->databases->areEntitiesLoaded()) {
+			return;
+		}
 		try {
 			$changes = implode(', ', array_unique($before->since($this->databases->fencedManagers())));
 		} catch (Throwable) {

@@ -32,6 +32,9 @@ final class Reloader
 	 */
 	public function reload(object $message, array $locks): void
 	{
+		if (!$this->databases->areEntitiesLoaded()) {
+			return;
+		}
 		$managers = $this->openManagers();
 		$checkUser = $this->sessionUser?->watchReload($managers);
 		$subject = new Subject($this->databases->names[0], $message, $locks);
