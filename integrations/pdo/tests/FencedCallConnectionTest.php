@@ -220,6 +220,16 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		$this->assertWorksWith(5);
 	}
 
+	public function testEloquentsOwnTransactionDiscardsTheHooksOfAFailedOnce(): void
+	{
+		$this->openAs('eloquent', 'sqlite');
+		$layer = $this->db->connection;
+		$fails = fn () => [$layer->afterCommit(fn () => $this->db->add(100)), self::refuse()];
+		$nested = fn () => $layer->transaction(fn () => $this->fenced->once('id', $fails));
+		$this->locked(fn () => [$this->db->add(), $this->assertThrows(DomainException::class, 'no', $nested)]);
+		$this->assertWorksWith(1);
+	}
+
 	#[TestWith([true])]
 	#[TestWith([false])]
 	public function testEloquentMayDisconnectButIsRefusedAfterAPurge(bool $hasModels): void
