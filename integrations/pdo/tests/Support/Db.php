@@ -73,8 +73,11 @@ final class Db
 		return $driver === 'pgsql' || $hasXa;
 	}
 
-	/** @param string|null $replica the DSN of the database from which a layer reads */
-	public static function open(string $kind, string $dsn, ?string $replica = null): self
+	/**
+	 * @param string|null $replica the DSN of the database from which a layer reads
+	 * @param bool $mayPersist CakePHP's sessions are persistent by default
+	 */
+	public static function open(string $kind, string $dsn, ?string $replica = null, bool $mayPersist = true): self
 	{
 		if ($kind === 'pdo') {
 			$db = new PDO($dsn);
@@ -90,7 +93,7 @@ final class Db
 			return new self($db, $db->scalar(...), $db->statement(...), $db->transaction(...));
 		}
 		return match ($kind) {
-			'cakephp' => self::cakePhp($dsn, $replica),
+			'cakephp' => self::cakePhp($dsn, $replica, $mayPersist),
 			'codeigniter' => self::codeIgniter($dsn),
 			'dbal', 'dbal-mysqli' => self::doctrine($kind, $dsn, $replica),
 		};
@@ -143,7 +146,7 @@ final class Db
 		return new self($db, $db->fetchOne(...), $db->executeStatement(...), $db->transactional(...));
 	}
 
-	private static function cakePhp(string $dsn, ?string $replica): self
+	private static function cakePhp(string $dsn, ?string $replica, bool $mayPersist): self
 	{
 		require_once __DIR__ . '/../Manual/cakephp_driver.php';
 		$settings = self::settings($dsn);
@@ -163,7 +166,7 @@ final class Db
 			})::class,
 		};
 		$read = $replica === null ? [] : ['read' => ['database' => self::settings($replica)['database']]];
-		$db = new CakePhp($settings + $read);
+		$db = new CakePhp($settings + $read + ($mayPersist ? [] : ['persistent' => false]));
 		// Only the query builder reads from a replica.
 		$value = static fn (string $sql): mixed => (str_ends_with($sql, 'FROM writes WHERE id = 1') && $read !== []
 			? $db->selectQuery('value', 'writes')->where(['id' => 1])->execute()
