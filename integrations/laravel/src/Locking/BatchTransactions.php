@@ -20,7 +20,7 @@ use WeakMap;
  */
 final class BatchTransactions
 {
-	/** @var WeakMap<DatabaseTransactionRecord, true>|null an entry goes with its transaction */
+	/** @var WeakMap<DatabaseTransactionRecord, bool>|null whether each is a batch's. An entry goes with its record */
 	private static ?WeakMap $records = null;
 
 	/** Call it for each repository that the container makes. Outside tests, "sync" stands in for no other queue. */
@@ -35,20 +35,23 @@ final class BatchTransactions
 	/** Returns how many of the connection's open transactions are a batch's. */
 	public static function countOn(Connection $db): int
 	{
-		return self::openOn($db)->filter(static fn (object $record): bool => isset(self::$records[$record]))->count();
+		return self::openOn($db)->filter(static fn (object $one): bool => self::$records[$one] ?? false)->count();
 	}
 
-	/** Batch::add() begins its transaction by counting the jobs, and nothing else in Laravel updates that column. */
+	/**
+	 * Batch::add() begins its transaction by counting the jobs, and nothing else in Laravel updates that column. Only a
+	 * transaction's first statement decides, because Laravel 11 can send that update in the application's transaction.
+	 */
 	private static function beforeStatement(mixed $sql, mixed $bindings, Connection $db): void
 	{
+		$record = $db->transactionLevel() > 0 ? self::openOn($db)->last() : null;
+		if ($record === null) {
+			return;
+		}
 		$grammar = $db->getQueryGrammar();
 		$table = $grammar->wrapTable(config('queue.batching.table', 'job_batches'));
-		$isCount = str_starts_with((string) $sql, "update $table set {$grammar->wrap('total_jobs')} ");
-		$record = $isCount ? self::openOn($db)->last() : null;
-		if ($record !== null) {
-			self::$records ??= new WeakMap();
-			self::$records[$record] = true;
-		}
+		self::$records ??= new WeakMap();
+		self::$records[$record] ??= str_starts_with((string) $sql, "update $table set {$grammar->wrap('total_jobs')} ");
 	}
 
 	/** @return Collection<int, DatabaseTransactionRecord> */
