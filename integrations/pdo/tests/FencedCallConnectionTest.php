@@ -35,16 +35,13 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 {
 	private Db $db;
 
-	private int $reportMode;
-
-	protected function setUp(): void
-	{
-		$this->reportMode = (new mysqli_driver())->report_mode;
-	}
+	private ?int $reportMode = null;
 
 	protected function tearDown(): void
 	{
-		mysqli_report($this->reportMode);
+		if ($this->reportMode !== null) {
+			mysqli_report($this->reportMode);
+		}
 		Model::unsetConnectionResolver();
 		unset($this->db);
 		parent::tearDown();
@@ -184,6 +181,7 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 	public function testMysqliThrowsDuringACallAndKeepsItsSettings(): void
 	{
 		$this->openAs('mysqli', 'mysql');
+		$this->reportMode = (new mysqli_driver())->report_mode;
 		mysqli_report(MYSQLI_REPORT_OFF);
 		$fails = fn () => [$this->db->add(), ($this->db->exec)('INSERT INTO writes VALUES (1, 0)')];
 		$this->assertRunThrows(mysqli_sql_exception::class, 'Duplicate', $fails);
