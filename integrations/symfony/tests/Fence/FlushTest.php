@@ -37,7 +37,7 @@ final class FlushTest extends EditingTestCase
 		$controller->setContainer($this->app->service('test.service_container'));
 		$edit = fn (string $method, ?string $title = null): int => $controller->edit(
 			Request::create('/', $method, $title === null ? [] : ['post' => ['title' => $title]]),
-			$this->post(),
+			1,
 			$this->app->entities,
 			$this->app->service('fenced'),
 		)->getStatusCode();

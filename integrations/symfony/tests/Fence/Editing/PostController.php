@@ -13,9 +13,10 @@ use Symfony\Component\HttpFoundation\Response;
 /** The edit action of docs/symfony-requests.md. */
 final class PostController extends AbstractController
 {
-	public function edit(Request $request, Post $post, EntityManagerInterface $entities, Fenced $fenced): Response
+	public function edit(Request $request, int $id, EntityManagerInterface $entities, Fenced $fenced): Response
 	{
-		$edit = function () use ($request, $post, $entities): Response {
+		$edit = function () use ($request, $id, $entities): Response {
+			$post = $entities->find(Post::class, $id) ?? throw $this->createNotFoundException();
 			$form = $this->createForm(PostType::class, $post)->handleRequest($request);
 			if ($form->isSubmitted() && $form->isValid()) {
 				$entities->flush();
@@ -23,7 +24,7 @@ final class PostController extends AbstractController
 			}
 			return $this->render('post/edit.html.twig', ['form' => $form]);
 		};
-		return $request->isMethodSafe() ? $edit() : $fenced->run("post:$post->id", $edit, flush: false);
+		return $request->isMethodSafe() ? $edit() : $fenced->run("post:$id", $edit, flush: false);
 	}
 
 	/** The tests have no Twig. */
