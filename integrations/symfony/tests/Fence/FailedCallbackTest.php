@@ -170,6 +170,37 @@ final class FailedCallbackTest extends EditingTestCase
 		$this->assertStored($isSaved ? ['attempts' => [1], 'visits' => [1, 0]] : []);
 	}
 
+	#[TestWith(['commit', true])]
+	#[TestWith(['rollBack', false])]
+	#[TestWith(['stay open', false])]
+	public function testAnOuterCallbackFailsIfAnInnerFlushOfItsChangesIsUndone(string $end, bool $isSaved): void
+	{
+		$this->start();
+		$outer = function () use ($end): void {
+			$this->post()->attempts++;
+			$this->throwAfter(function () use ($end): void {
+				$this->app->db->beginTransaction();
+				$this->app->entities->flush();
+				if ($end !== 'stay open') {
+					$this->app->db->$end();
+				}
+				$this->post()->title = 'lost';
+			});
+			if ($this->app->db->isTransactionActive()) {
+				$this->app->db->rollBack();
+			}
+			$this->app->service('doctrine')->resetManager();
+			$this->author()->visits++;
+		};
+		if ($isSaved) {
+			$this->fenced($outer, 'outer');
+		} else {
+			$problem = $this->failureOf(fn () => $this->fenced($outer, 'outer'));
+			$this->assertStringContainsString('An inner run() has failed', $problem->getMessage());
+		}
+		$this->assertStored($isSaved ? ['attempts' => [1], 'visits' => [1, 0]] : []);
+	}
+
 	public function testAnEntityThatTheCallerThenDetachesIsNotChangedInSilence(): void
 	{
 		$this->start();
