@@ -11,7 +11,7 @@ use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\FailureException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
-use RedisLock\Symfony\Flush\DeferredMessages;
+use RedisLock\Symfony\Deferred\DeferredMessages;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;

@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Once;
 
 use Closure;
-use RedisLock\Symfony\Flush\DeferredMessages;
+use RedisLock\Symfony\Deferred\DeferredMessages;
 use RedisLock\Symfony\Support\ClosureMiddleware;
 use RedisLock\Symfony\Writes\OnceCall;
 use RedisLock\Symfony\Writes\Refusal;

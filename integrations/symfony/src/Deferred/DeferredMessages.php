@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Symfony\Flush;
+namespace RedisLock\Symfony\Deferred;
 
 use Closure;
 use Doctrine\ORM\Event\PostFlushEventArgs;
