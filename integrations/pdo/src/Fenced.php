@@ -75,7 +75,7 @@ final class Fenced
 
 	/**
 	 * @template T
-	 * @param string|list<string> $names up to 100 different names, in any order
+	 * @param string|iterable<string> $names up to 100 different names, in any order
 	 * @param callable(): T $callback reads and writes. It must neither end the transaction nor swallow its errors
 	 * @param-immediately-invoked-callable $callback
 	 * @return T once the transaction has committed, even if Redis has lost the lock in the meantime
@@ -88,7 +88,7 @@ final class Fenced
 	 * @throws \PDOException if the database fails, or else the exception of mysqli or of the layer. If the connection
 	 *         was lost, the work may have been committed
 	 */
-	public function run(string|array $names, callable $callback, float $wait = 2.0): mixed
+	public function run(string|iterable $names, callable $callback, float $wait = 2.0): mixed
 	{
 		$results = [];
 		$work = static function () use ($callback, &$results): void {
@@ -105,12 +105,12 @@ final class Fenced
 	 *
 	 * @template TKey
 	 * @template TItem
-	 * @param string|list<string> $names
+	 * @param string|iterable<string> $names
 	 * @param iterable<TKey, TItem> $items the code after a yield runs in its own transaction, after that item's commit
 	 * @param callable(TItem, TKey): mixed $callback
 	 * @param-immediately-invoked-callable $callback
 	 */
-	public function each(string|array $names, iterable $items, callable $callback, float $wait = 2.0): void
+	public function each(string|iterable $names, iterable $items, callable $callback, float $wait = 2.0): void
 	{
 		$this->hold($names, $wait, function (Lease $lease) use ($items, $callback): void {
 			$cursor = (static fn (): Generator => yield from $items)();
@@ -146,14 +146,15 @@ final class Fenced
 			throw new NotInTransactionException(Atomic::ENDED);
 		}
 		$row = new IdRow($id, $lease->claims[0]->fence);
-		return Atomic::runInOpen($raw, static fn (): bool => PlainOnce::run($raw, $row, $callback));
+		$isDryRun = $this->transactions->isDryRun();
+		return Atomic::runInOpen($raw, static fn (): bool => PlainOnce::run($raw, $row, $callback, $isDryRun));
 	}
 
 	/**
-	 * @param string|list<string> $names
+	 * @param string|iterable<string> $names
 	 * @param Closure(Lease): void $commitAll
 	 */
-	private function hold(string|array $names, float $wait, Closure $commitAll): void
+	private function hold(string|iterable $names, float $wait, Closure $commitAll): void
 	{
 		if ($this->running !== null) {
 			throw new CannotFenceException(FencedTransaction::OPEN);
@@ -161,7 +162,8 @@ final class Fenced
 		$this->transactions->refuseOpen();
 		$renews = extension_loaded('redislock') || $this->client instanceof FakeClient;
 		$renewFor = $this->renewFor ?? ($renews ? max(self::RENEW_FOR, $this->ttl) : 0.0);
-		$locks = $this->client->locks((array) $names, $this->ttl, $renewFor);
+		$names = is_string($names) ? [$names] : iterator_to_array($names, false);
+		$locks = $this->client->locks($names, $this->ttl, $renewFor);
 		$isCommitted = false;
 		try {
 			$locks->synchronized(function (array $fences) use ($locks, $commitAll, &$isCommitted): void {
@@ -214,7 +216,9 @@ final class Fenced
 			$problems[] = $ended;
 		}
 		if ($problems !== []) {
-			throw $problems[0];
+			// Its trace can refer to this list, and that cycle would keep the caller's objects alive.
+			[$first, $problems] = [$problems[0], []];
+			throw $first;
 		}
 	}
 }

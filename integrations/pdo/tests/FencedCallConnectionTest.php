@@ -7,6 +7,7 @@ namespace RedisLock\Pdo\Tests;
 use Closure;
 use DomainException;
 use Exception;
+use Generator;
 use Illuminate\Database\Eloquent\Model;
 use mysqli_driver;
 use mysqli_sql_exception;
@@ -246,6 +247,51 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		$this->assertRunThrows(CannotFenceException::class, 'purge()', $add);
 		$this->assertRunThrows(CannotFenceException::class, 'purge()', $add);
 		$this->assertSame(1, $this->stored());
+	}
+
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testADryRunOfEloquentRecordsNoId(string $driver): void
+	{
+		$this->openAs('eloquent', $driver);
+		$layer = $this->db->connection;
+		$add = fn () => $layer->table('writes')->where('id', 1)->increment('value');
+		$once = fn () => $this->fenced->once('id', $add);
+		$this->assertCount(1, $layer->pretend(fn () => $this->locked($once)));
+		$this->assertCount(1, $this->locked(fn () => $layer->pretend($once)));
+		$this->assertSame([true, 1], [$this->locked($once), $this->stored()]);
+		$this->assertSame([], $layer->pretend(fn () => $this->locked($once)));
+	}
+
+	#[DataProviderExternal(Db::class, 'all')]
+	public function testAFailedCallKeepsNothingOfItsCallerAlive(string $kind, string $driver): void
+	{
+		$this->openAs($kind, $driver);
+		$ended = [];
+		$items = static function (string $name) use (&$ended): Generator {
+			try {
+				yield 1;
+			} finally {
+				$ended[] = $name;
+			}
+		};
+		$fails = static fn (): Generator => yield self::refuse();
+		$holding = static fn (Generator $held): Closure => static fn () => $held;
+		$setting = ini_set('zend.exception_ignore_args', '0');
+		gc_disable();
+		try {
+			$each = fn () => $this->fenced->each('a', $items('items'), self::refuse(...));
+			$this->assertThrows(DomainException::class, 'no', $each);
+			$each = function () use ($items, $fails, $holding): void {
+				$held = $items('callback');
+				$held->current();
+				$this->fenced->each('a', $fails(), $holding($held));
+			};
+			$this->assertThrows(DomainException::class, 'no', $each);
+			$this->assertSame(['items', 'callback'], $ended);
+		} finally {
+			gc_enable();
+			ini_set('zend.exception_ignore_args', $setting);
+		}
 	}
 
 	public function testAPdoObjectThatItsLayerHasDroppedIsRefused(): void

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests;
 
+use Illuminate\Support\Collection;
 use PDO;
 use PDOException;
 use PHPUnit\Framework\Attributes\DataProvider;
@@ -43,6 +44,18 @@ final class FencedCallSetTest extends FencedCallTestCase
 		$this->assertSame([$counts[1], $counts[1]], array_slice($counts, 2));
 		$this->assertSame(4, $this->stored());
 		$this->assertSame(100, $pdo->query('SELECT COUNT(*) FROM redislock_fences WHERE fence > 0')->fetchColumn());
+	}
+
+	public function testACollectionIsAListOfNamesAndNotItsJson(): void
+	{
+		$this->open('sqlite');
+		$client = $this->redis->client();
+		$isBusy = fn (string $name): bool => ($lock = $client->lock($name))->acquire() === null || !$lock->release();
+		$check = fn () => $this->assertSame([true, true, false], array_map($isBusy, ['a', 'b', 'c']));
+		$names = new Collection([3 => 'b', 'x' => 'a']);
+		// A call by PHP itself converts its arguments, as a file without strict_types does.
+		array_map($this->fenced->run(...), [$names], [$check]);
+		array_map($this->fenced->each(...), [$names], [[1]], [$check]);
 	}
 
 	#[DataProviderExternal(Server::class, 'all')]

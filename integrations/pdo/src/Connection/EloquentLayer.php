@@ -66,6 +66,11 @@ final class EloquentLayer implements Layer
 		}
 	}
 
+	public function isPretending(): bool
+	{
+		return $this->db->pretending();
+	}
+
 	private function isPurged(): bool
 	{
 		$manager = $this->manager ?? Model::getConnectionResolver();

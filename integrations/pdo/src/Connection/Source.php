@@ -110,6 +110,12 @@ final class Source
 		return $native instanceof PDO ? $native : null;
 	}
 
+	/** Whether the layer only logs the application's statements. It does not see ours, which would still run. */
+	public function isDryRun(): bool
+	{
+		return $this->layer instanceof EloquentLayer && $this->layer->isPretending();
+	}
+
 	public function reconnect(): void
 	{
 		$this->layer->reconnect();

@@ -77,7 +77,8 @@ final class LayerTransaction
 		if (!$this->isChecked || ($this->layer->level() === null && $this->raw->reportsTransaction())) {
 			$this->problem ??= new NotInTransactionException(self::MISBEHAVED);
 		}
-		$problem = $this->problem;
+		// Its trace can refer to this object, and that cycle would keep the caller's objects alive.
+		[$problem, $this->problem] = [$this->problem, null];
 		if ($problem !== null) {
 			$this->rollBack();
 			throw $problem;

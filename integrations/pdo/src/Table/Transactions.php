@@ -34,6 +34,11 @@ final class Transactions
 		$this->reconnecting(static fn (FencedTransaction $transaction) => $transaction->refuseOpen());
 	}
 
+	public function isDryRun(): bool
+	{
+		return $this->source->isDryRun();
+	}
+
 	/**
 	 * As FencedTransaction::run().
 	 *

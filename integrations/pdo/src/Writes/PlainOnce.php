@@ -15,10 +15,14 @@ use RedisLock\Pdo\Table\RawConnection;
  */
 final class PlainOnce
 {
-	/** Records the ID and runs the callback in the open transaction. Returns false if the ID was already recorded. */
-	public static function run(RawConnection $raw, IdRow $row, callable $callback): bool
+	/**
+	 * Records the ID and runs the callback in the open transaction. Returns false if the ID was already recorded.
+	 *
+	 * @param bool $isDryRun the callback's writes will be left out, so leave out the ID too
+	 */
+	public static function run(RawConnection $raw, IdRow $row, callable $callback, bool $isDryRun = false): bool
 	{
-		if ($row->insert($raw)) {
+		if ($isDryRun ? $row->read($raw) === null : $row->insert($raw)) {
 			OnceCallback::refuseGenerator($callback());
 			return true;
 		}
