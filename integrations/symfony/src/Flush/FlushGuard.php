@@ -80,7 +80,6 @@ final class FlushGuard
 		}
 		$this->refuseInvalidForm($managers);
 		foreach ($managers as $manager) {
-			$this->validations?->beforeFlush($manager);
 			$manager->getEventManager()->addEventListener(Events::onFlush, $this);
 			try {
 				$manager->flush();
@@ -94,11 +93,9 @@ final class FlushGuard
 	public function onFlush(OnFlushEventArgs $event): void
 	{
 		$manager = $event->getObjectManager();
-		$unit = $manager->getUnitOfWork();
-		$validated = $this->validations?->cascadedIn($unit);
-		if ($validated !== null || $this->submissions->areScheduledIn($unit)) {
+		if ($this->submissions->areScheduledIn($manager->getUnitOfWork())) {
 			$manager->close();
-			throw $validated === null ? new LogicException(self::INVALID_FORM) : $this->refusalOf($validated);
+			throw new LogicException(self::INVALID_FORM);
 		}
 	}
 
@@ -106,7 +103,7 @@ final class FlushGuard
 	public function beforeSubmit(): void
 	{
 		if ($this->validations !== null && !$this->databases->isInsideUnitOfWork()) {
-			throw $this->refusalOf(null);
+			throw $this->refusalOf('submits a form');
 		}
 		$this->submissions->beforeSubmit();
 	}
@@ -119,15 +116,12 @@ final class FlushGuard
 			return;
 		}
 		if ($this->validations->isBesideChange($object, $isConstrained)) {
-			throw $this->refusalOf($object);
+			throw $this->refusalOf('validates ' . get_debug_type($object) . ' beside an unflushed change');
 		}
 	}
 
-	private function refusalOf(?object $validated): LogicException
+	private function refusalOf(string $action): LogicException
 	{
-		$action = $validated === null
-			? 'submits a form'
-			: 'validates ' . get_debug_type($validated) . ' beside an unflushed change';
 		return $this->refusal ??= new LogicException(
 			"The callback of run() $action, but run() flushes, and would also save rejected input. " . self::PASS_FALSE,
 		);

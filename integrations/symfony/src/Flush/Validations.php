@@ -6,35 +6,27 @@ namespace RedisLock\Symfony\Flush;
 
 use Closure;
 use Doctrine\ORM\EntityManagerInterface;
-use Doctrine\ORM\UnitOfWork;
 use RedisLock\Symfony\Writes\Databases;
-use WeakMap;
 
 /**
  * Finds out whether one callback validates beside an unflushed change. If nothing is unflushed, the validation is only
  * a precondition, and cannot be the reason to skip a flush.
  *
- * To compare all loaded entities for each validation would take quadratic time, so that search has a budget. Each
- * validation still compares its own entity, and those that this entity refers to.
+ * To compare all loaded entities for each validation would take quadratic time, so only the first validations do. The
+ * others compare their own entity, and those that it refers to.
  *
  * @internal
  */
 final class Validations
 {
-	/** How many comparisons of an entity each validation adds to the budget. */
-	private const ALLOWANCE = 2;
-
-	private int $budget = 5000;
+	/** How many more entities the callback's validations may compare in such searches. */
+	private int $comparisonsLeft = 5000;
 
 	/** A comparison may call postLoad listeners, which may validate. */
 	private bool $isComparing = false;
 
-	/** @var WeakMap<object, true> new entities that were validated without a search for their owner's change */
-	private WeakMap $unsearched;
-
 	public function __construct(private readonly Databases $databases)
 	{
-		$this->unsearched = new WeakMap();
 	}
 
 	/** @param Closure(string): bool $isConstrained as in FlushGuard */
@@ -55,25 +47,6 @@ final class Validations
 		} finally {
 			$this->isComparing = false;
 		}
-	}
-
-	/** An entity that the callback has persisted after its validation was accepted. */
-	public function beforeFlush(EntityManagerInterface $manager): void
-	{
-		foreach ($manager->getUnitOfWork()->getScheduledEntityInsertions() as $entity) {
-			unset($this->unsearched[$entity]);
-		}
-	}
-
-	/** Returns a validated entity that a cascade inserts, and that may have had its owner before the validation. */
-	public function cascadedIn(UnitOfWork $unit): ?object
-	{
-		foreach ($unit->getScheduledEntityInsertions() as $entity) {
-			if (isset($this->unsearched[$entity])) {
-				return $entity;
-			}
-		}
-		return null;
 	}
 
 	/**
@@ -97,13 +70,9 @@ final class Validations
 		$manager = Entities::managerOf($managers, $entity);
 		assert($manager !== null);
 		$unit = $manager->getUnitOfWork();
-		$this->budget += self::ALLOWANCE;
-		if ($this->budget > 0) {
-			$this->budget -= $unit->size();
+		if ($this->comparisonsLeft > 0) {
+			$this->comparisonsLeft -= $unit->size();
 			return Entities::isAnyChanged($manager);
-		}
-		if (!$manager->contains($entity)) {
-			$this->unsearched[$entity] = true;
 		}
 		$isChanged = static fn (object $one): bool => Entities::isChanged($manager, $one);
 		return $unit->hasPendingInsertions() || $unit->getScheduledEntityDeletions() !== []

@@ -16,7 +16,6 @@ use RedisLock\Symfony\Tests\Fence\Editing\Author;
 use RedisLock\Symfony\Tests\Fence\Editing\Comment;
 use RedisLock\Symfony\Tests\Fence\Editing\EditingTestCase;
 use RedisLock\Symfony\Tests\Fence\Editing\Fields;
-use RedisLock\Symfony\Tests\Fence\Editing\Label;
 use RedisLock\Symfony\Tests\Fence\Editing\Post;
 use RedisLock\Symfony\Tests\Fence\Editing\PostController;
 use Symfony\Component\Form\FormError;
@@ -171,7 +170,6 @@ final class FlushTest extends EditingTestCase
 	#[TestWith(['nothing'])]
 	#[TestWith(['the entity'])]
 	#[TestWith(['what it refers to'])]
-	#[TestWith(['a cascade'])]
 	public function testManyValidationsCompareEachEntityOnlyAFewTimes(string $change): void
 	{
 		$this->start();
@@ -191,13 +189,10 @@ final class FlushTest extends EditingTestCase
 		$validate = $this->app->service('validator')->validate(...);
 		$call = fn () => $this->fenced(function () use ($authors, $validate, $change): void {
 			array_map($validate, $authors);
-			$label = new Label();
-			$label->id = 3;
 			match ($change) {
 				'nothing' => [$validate($this->post()), $this->post()->attempts++],
 				'the entity' => [$this->post()->attempts++, $validate($this->post())],
 				'what it refers to' => [$this->post()->attempts++, $validate($this->post()->comments[0])],
-				'a cascade' => [$this->post()->labels->add($label), $validate($label)],
 			};
 		});
 		if ($change === 'nothing') {
@@ -206,8 +201,21 @@ final class FlushTest extends EditingTestCase
 			$this->assertThrows('beside an unflushed change', $call);
 		}
 		$this->assertSame([(int) ($change === 'nothing')], $this->app->column('SELECT attempts FROM edit_posts'));
-		$this->assertSame([1], $this->app->column('SELECT label_id FROM edit_links'));
 		$this->assertLessThan(10 * count($authors), $loads->count);
+	}
+
+	public function testAnImportMayValidateAllItsRowsAndThenAddThem(): void
+	{
+		$this->start();
+		$this->app->other->exec("WITH RECURSIVE ids (id) AS (SELECT 3 UNION ALL SELECT id + 1 FROM ids WHERE id < 200)
+			INSERT INTO edit_authors (id, name, visits) SELECT id, 'a', 0 FROM ids");
+		$this->fenced(function (): void {
+			$this->app->entities->getRepository(Author::class)->findAll();
+			$rows = array_map(static fn (): Comment => new Comment('row'), range(1, 50));
+			array_map($this->app->service('validator')->validate(...), $rows);
+			array_map($this->post()->addComment(...), $rows);
+		});
+		$this->assertSame([50], $this->app->column("SELECT COUNT(*) FROM edit_comments WHERE text = 'row'"));
 	}
 
 	public function testTheFlushInsertsNoEntityOfAnInvalidForm(): void
