@@ -8,6 +8,7 @@ use PDO;
 use PDOException;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Dialect\Boundaries;
+use RedisLock\Pdo\Dialect\MySql;
 use RedisLock\Pdo\NotInTransactionException;
 use Throwable;
 use WeakMap;
@@ -33,9 +34,15 @@ final class Atomic
 	public const SURROUNDING_ENDED = 'The surrounding transaction ended while once() was running. '
 		. 'See the previous exception for the cause';
 
+	public const FREE_RESULTS = 'To prevent this, free each result in a finally block of the callback: with '
+		. 'closeCursor() on PDO, and with free_result() on mysqli, where CALL and multi_query() need next_result()';
+
+	private const NOT_UNDONE = 'A failed once() could not undo its writes, because a result was still unread, so the '
+		. 'surrounding work was rolled back too. ' . self::FREE_RESULTS;
+
 	private const LEFT_OPEN = 'An earlier once() or run() could not end its transaction, because its callback had left '
 		. 'a result unread. That transaction has now been rolled back, with everything that this connection has '
-		. 'written since. Call closeCursor() in a finally block of the callback';
+		. 'written since. ' . self::FREE_RESULTS;
 
 	/** The errors with which PostgreSQL refuses to release a savepoint. */
 	private const NO_SAVEPOINT = ['3B001', '25P01', '25P02'];
@@ -48,6 +55,9 @@ final class Atomic
 
 	/** @var WeakMap<PDO, list<string>>|null what ends each transaction of ours that MySQL has not rolled back */
 	private static ?WeakMap $leftOpen = null;
+
+	/** @var WeakMap<PDO, int>|null how often an unread result has kept MySQL from rolling back to a savepoint */
+	private static ?WeakMap $notUndone = null;
 
 	/** @param Closure(): bool $work */
 	public static function run(RawConnection $raw, Closure $work): bool
@@ -81,7 +91,7 @@ final class Atomic
 			try {
 				$layer->run(static function () use ($raw, $savepoint, $boundaries, $begin, $work): void {
 					$begin([...$boundaries->begin, $savepoint]);
-					$work();
+					self::runWhole($raw, $work);
 					self::end($raw, ["RELEASE $savepoint", ...$boundaries->commit]);
 				});
 			} catch (Throwable $problem) {
@@ -142,7 +152,7 @@ final class Atomic
 		$rollBack = static fn () => self::rollBack($raw, $boundaries);
 		try {
 			$begin([...$boundaries->begin, $savepoint]);
-			$result = OnExit::guard($work, $rollBack);
+			$result = OnExit::guard(static fn (): mixed => self::runWhole($raw, $work), $rollBack);
 			self::end($raw, ["RELEASE $savepoint", ...$boundaries->commit]);
 			return $result;
 		} catch (Throwable $problem) {
@@ -150,6 +160,27 @@ final class Atomic
 			self::confirmRollback($raw, $savepoint, $boundaries);
 			throw $problem;
 		}
+	}
+
+	/**
+	 * Throws if the work has gone on after a savepoint that could not be rolled back. A commit would store the ID of
+	 * that once() with only some of its writes.
+	 *
+	 * @template T
+	 * @param Closure(): T $work
+	 * @return T
+	 */
+	private static function runWhole(RawConnection $raw, Closure $work): mixed
+	{
+		$before = self::notUndone($raw);
+		$result = $work();
+		return self::notUndone($raw) > $before ? throw new CannotFenceException(self::NOT_UNDONE) : $result;
+	}
+
+	/** @phpstan-impure */
+	private static function notUndone(RawConnection $raw): int
+	{
+		return $raw->isClosed() ? 0 : self::$notUndone[$raw->pdo()] ?? 0;
 	}
 
 	private static function rollBack(RawConnection $raw, Boundaries $boundaries): void
@@ -225,9 +256,11 @@ final class Atomic
 		if ($raw->driver === 'mysql' && !$raw->isMysqli && !$raw->inTransaction()) {
 			throw new NotInTransactionException(self::ENDED);
 		}
+		$notUndone = self::notUndone($raw);
 		try {
+			$whole = static fn (): bool => self::runWhole($raw, $work);
 			$undo = ["ROLLBACK TO $savepoint", "RELEASE $savepoint"];
-			$result = OnExit::guard($work, static fn () => $raw->sendIfPossible($undo));
+			$result = OnExit::guard($whole, static fn () => $raw->sendIfPossible($undo));
 			self::end($raw, ["RELEASE $savepoint"]);
 			return $result;
 		} catch (Throwable $problem) {
@@ -235,7 +268,7 @@ final class Atomic
 				throw $problem;
 			} finally {
 				// If this throws too, PHP keeps the problem as its cause.
-				self::undo($raw, $savepoint, $problem);
+				self::undo($raw, $savepoint, $problem, $notUndone);
 			}
 		}
 	}
@@ -243,12 +276,19 @@ final class Atomic
 	/**
 	 * Rolls back to the savepoint, and throws if the caller's transaction has ended. Otherwise the caller might catch
 	 * the original problem and continue, and its writes would commit one by one.
+	 *
+	 * @param int $notUndone the count at the savepoint, to which a successful rollback returns
 	 */
-	private static function undo(RawConnection $raw, string $savepoint, Throwable $problem): void
+	private static function undo(RawConnection $raw, string $savepoint, Throwable $problem, int $notUndone): void
 	{
+		self::$notUndone ??= new WeakMap();
 		try {
 			$raw->send(["ROLLBACK TO $savepoint", "RELEASE $savepoint"]);
+			self::$notUndone[$raw->pdo()] = $notUndone;
 		} catch (PDOException $failure) {
+			if (($failure->errorInfo[1] ?? null) === MySql::RESULT_IS_OPEN) {
+				self::$notUndone[$raw->pdo()] = $notUndone + 1;
+			}
 			if (!self::lacksSavepoint($failure)) {
 				// Pass on any other error. Galera, for example, reports a conflict to only one statement.
 				throw $failure;

@@ -36,8 +36,8 @@ final class FencedTransaction
 		. 'run a schema change, TRUNCATE or LOCK TABLES outside the callback, because those commit too';
 
 	private const UNREAD = 'The transaction could not be ended, because a result is still unread. Nothing more that '
-		. 'this connection writes would be stored, so connect again. To prevent this, call closeCursor() in a finally '
-		. 'block of the callback, and let a generator for each() stream its rows from a second connection';
+		. 'this connection writes would be stored, so connect again. ' . Atomic::FREE_RESULTS
+		. '. Let a generator for each() stream its rows from a second connection';
 
 	private const NESTED = 'The callback is already in a transaction. Remove its beginTransaction(). If a database '
 		. 'layer makes that call, pass the layer to Fenced::on() instead of its PDO object';
@@ -113,6 +113,8 @@ final class FencedTransaction
 				Atomic::endLeftOpen($raw);
 				// PDO also reports a transaction that an error has ended, until a statement like that above succeeds.
 				if ($raw->reportsTransaction()) {
+					// That is also the answer of mysqli while a result is unread. This statement then names the cause.
+					$raw->send($raw->isMysqli ? ['DO 0'] : []);
 					throw new CannotFenceException(self::OPEN);
 				}
 			});
