@@ -95,12 +95,15 @@ final class MysqliPdo extends PDO
 	private function send(string $sql, bool $asBatch = false): ?array
 	{
 		$mysqli = $this->mysqli->get();
+		// mysqli does not tell which of its connections are persistent.
+		$mayPersist = mysqli_get_links_stats()['active_plinks'] > 0;
+		// mysqli spends a round trip on each change between batches and ordinary queries, so avoid a batch of one.
+		$asBatch = ($asBatch && !$mayPersist) || str_contains($sql, ';');
 		$mode = (new mysqli_driver())->report_mode;
 		mysqli_report(self::THROWS);
 		try {
 			$this->error = self::CLOSED;
-			// mysqli spends a round trip on each change between batches and ordinary queries, so avoid a batch of one.
-			return $mysqli === null ? null : self::results($mysqli, $sql, $asBatch || str_contains($sql, ';'));
+			return $mysqli === null ? null : self::results($mysqli, $sql, $asBatch);
 		} catch (mysqli_sql_exception $error) {
 			$this->error = self::errorOf($error);
 			return null;
@@ -108,7 +111,23 @@ final class MysqliPdo extends PDO
 			// That is how mysqli answers after close().
 			return null;
 		} finally {
+			if ($mysqli !== null && $asBatch && $mayPersist) {
+				self::forbidBatches($mysqli);
+			}
 			mysqli_report($mode);
+		}
+	}
+
+	/**
+	 * After a batch, the server accepts several statements at once until mysqli's next ordinary query tells it to stop.
+	 * The next request on a persistent connection would never do so, and its query() would run an injected statement.
+	 */
+	private static function forbidBatches(mysqli $mysqli): void
+	{
+		try {
+			$mysqli->real_query('DO 0');
+		} catch (mysqli_sql_exception | Error) {
+			// The connection is lost or busy, which does not change the outcome of the batch.
 		}
 	}
 
