@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests;
 
+use Closure;
+use Doctrine\DBAL\Exception\DeadlockException;
 use DomainException;
 use mysqli;
 use PDO;
@@ -16,6 +18,7 @@ use RedisLock\Pdo\Fenced;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\NotInTransactionException;
 use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Tests\Support\Db;
 use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Tests\Support\Databases;
@@ -193,6 +196,37 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 		$this->assertUsableWith(0);
 	}
 
+	#[TestWith(['dbal', DeadlockException::class])]
+	#[TestWith(['dbal-mysqli', DeadlockException::class])]
+	#[TestWith(['mysqli', 'mysqli_sql_exception'])]
+	#[TestWith(['eloquent', PDOException::class])]
+	public function testADeadlockInOnceReachesTheCallerAsItsConnectionReportsIt(string $kind, string $class): void
+	{
+		$this->open('mysql');
+		$db = Db::open($kind, $this->server->dsn);
+		$fenced = Fenced::on($db->connection, $this->redis->client());
+		$once = fn () => $fenced->once('id', fn () => [$db->add(), $this->meetDeadlock($db->exec)]);
+		$this->assertThrows($class, 'Deadlock', fn () => $fenced->run('a', $once));
+		$this->assertTrue($fenced->run('a', fn () => $fenced->once('id', $db->add(...))));
+		$this->assertSame(1, $this->stored());
+	}
+
+	public function testACallbackCannotCatchDoctrinesDeadlockFromOnceAndWriteOn(): void
+	{
+		$this->open('mysql');
+		$db = Db::open('dbal', $this->server->dsn);
+		$fenced = Fenced::on($db->connection, $this->redis->client());
+		$work = function () use ($db, $fenced): void {
+			try {
+				$fenced->once('id', fn () => [$db->add(), $this->meetDeadlock($db->exec)]);
+			} catch (DeadlockException) {
+				$db->add(50);
+			}
+		};
+		$this->assertThrows(DeadlockException::class, 'Deadlock', fn () => $fenced->run('a', $work));
+		$this->assertSame(0, $this->stored());
+	}
+
 	public function testUnrelatedCallsCommitAtSerializableWhileTheTableIsSmall(): void
 	{
 		$this->open('pgsql');
@@ -222,15 +256,16 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 	}
 
 	/** Call this after a write of the first row. The server rolls back the transaction that has written less. */
-	private function meetDeadlock(): void
+	private function meetDeadlock(?Closure $exec = null): void
 	{
+		$exec ??= $this->pdo->exec(...);
 		$other = new mysqli(...$this->mysqliArguments());
 		$other->begin_transaction();
 		$other->query('INSERT INTO writes VALUES (' . implode(', 0), (', range(3, 30)) . ', 0)');
 		$other->query('UPDATE writes SET value = 1 WHERE id = 2');
 		$other->query('UPDATE writes SET value = 1 WHERE id = 1', MYSQLI_ASYNC);
 		try {
-			$this->pdo->exec('UPDATE writes SET value = 2 WHERE id = 2');
+			$exec('UPDATE writes SET value = 2 WHERE id = 2');
 		} finally {
 			$other->reap_async_query();
 			$other->rollback();

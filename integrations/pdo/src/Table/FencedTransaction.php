@@ -185,6 +185,13 @@ final class FencedTransaction
 		if ($this->isRefusedCommit($problem)) {
 			return new NotInTransactionException(self::REFUSED, 0, $problem);
 		}
+		// once() hides a deadlock that has ended the transaction, or the work might catch it and write on. The caller
+		// needs that exception in order to retry.
+		$cause = $problem instanceof NotInTransactionException ? $problem->getPrevious() : null;
+		$conflict = self::driverError($cause);
+		if ($cause !== null && $conflict !== null && $this->raw->dialect->isConflict($conflict)) {
+			return $cause;
+		}
 		// This error of PDO has no code.
 		if ($problem instanceof PDOException && $problem->getMessage() === 'There is already an active transaction') {
 			return Remedy::add($problem, self::NESTED);
