@@ -72,6 +72,9 @@ final class Dispatch
 	/** @var list<Closure(?Throwable): void> acknowledgements of a fenced batch, which wait for the commit */
 	private array $acknowledgements = [];
 
+	/** While the worker's message runs under a scope, its own or that of a batch. */
+	private ?FencedHandling $handling = null;
+
 	/** Logs what a synchronous handler and its middleware have left to the sender's flush. */
 	private ?Closure $logUnflushed = null;
 
@@ -258,6 +261,18 @@ final class Dispatch
 	public function acknowledgeAtEnd(Closure $acknowledge): void
 	{
 		$this->acknowledgements[] = $acknowledge;
+	}
+
+	/** @return FencedHandling|null the previous one */
+	public function replaceHandling(?FencedHandling $handling): ?FencedHandling
+	{
+		[$previous, $this->handling] = [$this->handling, $handling];
+		return $previous;
+	}
+
+	public function handling(): ?FencedHandling
+	{
+		return $this->handling ?? $this->parent?->handling();
 	}
 
 	/** A middleware may still flush under the lock, and so may the message from which it is borrowed. */

@@ -12,6 +12,7 @@ use RedisLock\LostException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Support\Connections;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\HandledStamp;
@@ -32,7 +33,7 @@ final class Dispatches
 	/** @var WeakMap<HeldLock, true>|null the locks of a worker's messages, for as long as their envelopes exist */
 	private ?WeakMap $unacknowledged = null;
 
-	/** @var list<array{AckStamp, Envelope, ?Throwable}>|null acknowledgements that wait for the end of a flush */
+	/** @var list<array{AckStamp, Envelope, ?Throwable, bool}>|null until a flush ends. true: it came in a transaction */
 	private ?array $heldBack = null;
 
 	public function __construct(private readonly Checkpoints $checkpoints, private readonly Connections $connections)
@@ -87,18 +88,31 @@ final class Dispatches
 				}
 			}
 			Uninterrupted::run(fn () => $this->finish($held, $problem));
-			if ($this->heldBack === null) {
-				$stamp->ack($envelope, $problem);
-			} else {
-				$this->heldBack[] = [$stamp, $envelope, $problem];
-			}
+			$this->acknowledge($stamp, $envelope, $problem);
 		});
+	}
+
+	/** A message without a lock may wait in a batch that a fenced one joins, whose commit can be refused. */
+	public function watchAck(Envelope $envelope): Envelope
+	{
+		$stamp = $envelope->last(AckStamp::class);
+		if ($stamp === null) {
+			return $envelope;
+		}
+		$acknowledge = function (Envelope $handled, ?Throwable $problem = null) use ($stamp): void {
+			if ($this->connections->isInTransaction()) {
+				$this->acknowledge($stamp, $handled, $problem);
+			} else {
+				$stamp->ack($handled, $problem);
+			}
+		};
+		return $envelope->withoutAll(AckStamp::class)->with(new AckStamp($acknowledge));
 	}
 
 	/**
 	 * Holds acknowledgements back until a batch's flush has ended, because a middleware may yet roll it back.
 	 *
-	 * @param Closure(): ?Throwable $flush returns its failure
+	 * @param Closure(): ?Throwable $flush returns its failure, which wraps what the bus has thrown
 	 */
 	public function acknowledgeAfter(Closure $flush): ?Throwable
 	{
@@ -109,9 +123,14 @@ final class Dispatches
 		} finally {
 			$this->heldBack = null;
 		}
-		foreach ($acknowledgements as [$stamp, $envelope, $problem]) {
-			$envelope = $failure === null ? $envelope : $envelope->withoutAll(HandledStamp::class);
-			$stamp->ack($envelope, $problem ?? $failure);
+		$isHandlersFailure = $failure?->getPrevious() instanceof HandlerFailedException;
+		foreach ($acknowledgements as [$stamp, $envelope, $problem, $wasInTransaction]) {
+			// The handler's own exception does not undo the work that it has committed before.
+			if ($failure === null || ($isHandlersFailure && !$wasInTransaction)) {
+				$stamp->ack($envelope, $problem);
+			} else {
+				$stamp->ack($envelope->withoutAll(HandledStamp::class), $problem ?? $failure);
+			}
 		}
 		return $failure;
 	}
@@ -125,6 +144,19 @@ final class Dispatches
 			}
 		}
 		return in_array($name, array_column($this->checkpoints->locks(), 'name'), true);
+	}
+
+	private function acknowledge(AckStamp $stamp, Envelope $envelope, ?Throwable $problem): void
+	{
+		$handling = $this->current()?->handling();
+		$isInTransaction = $this->connections->isInTransaction();
+		if ($handling !== null && $isInTransaction) {
+			$handling->acknowledge($stamp, $envelope, $problem);
+		} elseif ($this->heldBack !== null) {
+			$this->heldBack[] = [$stamp, $envelope, $problem, $isInTransaction];
+		} else {
+			$stamp->ack($envelope, $problem);
+		}
 	}
 
 	private function finish(HeldLock $held, ?Throwable $problem): void

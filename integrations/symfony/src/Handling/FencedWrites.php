@@ -169,6 +169,7 @@ final class FencedWrites
 		$levels = $this->connections->transactionLevels();
 		$scope = Scope::open($claims, $this->databases->names);
 		$running = $this->running[spl_object_id($scope)] = new FencedHandling($scope, $this->connections);
+		$outer = $dispatch->replaceHandling($work->isInWorker() ? $running : null);
 		try {
 			// A message in a batch fails through its acknowledgement, and must not fail twice.
 			return $scope->run($job, static function () use (&$isSettled): bool {
@@ -180,6 +181,7 @@ final class FencedWrites
 			throw $scope->refusal() === null ? $failure : $this->withoutLateSuccesses($failure);
 		} finally {
 			unset($this->running[spl_object_id($scope)]);
+			$dispatch->replaceHandling($outer);
 			$isRefused = $scope->refusal() !== null;
 			if ($isRefused) {
 				$this->connections->rollBackTo($levels);

@@ -5,9 +5,11 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Fence;
 
 use DomainException;
+use Error;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Symfony\Messenger\LockStamp;
+use RedisLock\Symfony\Tests\Fence\App\BatchHandler;
 use RedisLock\Symfony\Tests\Fence\App\BatchWork;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Note;
@@ -104,5 +106,29 @@ final class BatchOrderTest extends FenceTestCase
 		$shop->queue(new BatchWork(new Work($first)), Shop::stamp('a', $isFenced));
 		$shop->queue(new Work(), Shop::stamp('a', $isFenced));
 		$this->assertSame([['PDOException', 'handled', 'handled'], ['first']], [$shop->consume(), $shop->notes()]);
+	}
+
+	#[TestWith([true])]
+	#[TestWith([false])]
+	public function testACommittedMessageIsNotRepeatedIfItsBatchThenThrows(bool $isFenced): void
+	{
+		$shop = $this->shop();
+		$shop->service(BatchHandler::class)->size = 3;
+		$attempts = 0;
+		$second = function () use (&$attempts): void {
+			// The handler does not catch an Error.
+			$this->order[] = $attempts++ === 0 ? throw new Error() : 2;
+		};
+		$shop->queue(new BatchWork(new Work(fn () => $this->order[] = 1)), Shop::stamp('a', $isFenced));
+		$shop->queue(new BatchWork(new Work($second)), Shop::stamp('b', $isFenced));
+		$shop->queue(new Work(fn () => $this->order[] = 3), Shop::stamp('b', $isFenced));
+		// As in production. Otherwise, the trace keeps an Acknowledger, which throws whenever it is destroyed.
+		$before = ini_set('zend.exception_ignore_args', '1');
+		try {
+			$shop->consume();
+		} finally {
+			ini_set('zend.exception_ignore_args', $before);
+		}
+		$this->assertSame([[1, 3, 2], []], [$this->order, $shop->column('SELECT id FROM messenger_messages')]);
 	}
 }

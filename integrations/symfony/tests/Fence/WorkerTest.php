@@ -9,6 +9,7 @@ use Doctrine\ORM\EntityManagerInterface as Entities;
 use Exception;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
+use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
 use RedisLock\Pdo\Unfenced;
 use RedisLock\Symfony\Tests\Fence\App\BatchWork;
@@ -252,5 +253,17 @@ final class WorkerTest extends FenceTestCase
 		$shop->queue(new BatchWork(new Work(self::add(2, self::overtakeOnce($shop, 'b')))), Shop::stamp('b'));
 		$this->assertSame([self::REFUSED, self::REFUSED, 'handled', 'handled'], $shop->consume());
 		$this->assertSame([1, 1], $shop->counters());
+	}
+
+	/** @param bool|null $isFenced of the batch's first message; null: it has no lock */
+	#[TestWith([null])]
+	#[TestWith([false])]
+	public function testARefusedCommitAlsoFailsTheUnfencedMessageThatBeganTheBatch(?bool $isFenced): void
+	{
+		$shop = $this->shop(settings: self::TRANSACTION);
+		$shop->queue(new BatchWork(new Work(self::add(1))), ...($isFenced === null ? [] : [Shop::stamp('a', false)]));
+		$shop->queue(new BatchWork(new Work(self::add(2, self::overtakeOnce($shop, 'b')))), Shop::stamp('b'));
+		$fates = $shop->consume();
+		$this->assertSame([[1, 1], [self::REFUSED, self::REFUSED, 'handled', 'handled']], [$shop->counters(), $fates]);
 	}
 }

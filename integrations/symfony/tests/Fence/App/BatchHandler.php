@@ -16,6 +16,8 @@ final class BatchHandler implements BatchHandlerInterface
 {
 	use BatchHandlerTrait;
 
+	public int $size = 2;
+
 	public function __construct(private readonly EntityManagerInterface $entities)
 	{
 	}
@@ -39,6 +41,6 @@ final class BatchHandler implements BatchHandlerInterface
 
 	private function getBatchSize(): int
 	{
-		return 2;
+		return $this->size;
 	}
 }
