@@ -16,8 +16,8 @@ install_frameworks() (
 	cp "$here/composer.json" "$1/installed"
 ) 6>"$1/lock"
 
-# prepare_versions [all]: builds the working tree and the last release, or all releases. Exports what versions.inc reads,
-# and sets the array php: PHP with the current extension.
+# prepare_versions [all | VERSION]: builds the working tree and the last release, and also all other releases or the one
+# that is named. Exports what versions.inc reads, and sets the array php: PHP with the current extension.
 # shellcheck disable=SC2120 # the argument is optional
 prepare_versions() {
 	local version commit name built options=(-n -d display_errors=stderr -d memory_limit=512M)
@@ -38,7 +38,7 @@ prepare_versions() {
 	while read -r -u 5 version commit; do
 		build_release "$commit"
 		TEST_VERSIONS+=$version$'\t'$released$'\t'$released/redislock.so$'\n'
-	done 5< <(if [ "${1:-}" = all ]; then list_releases; else last_release; fi)
+	done 5< <(list_releases | sed '$d' | awk -v wanted="${1:-}" 'wanted == "all" || wanted == $1'; last_release)
 	built=$("$root/scripts/build" default | tail -n 1)
 	cp "$built" "$work/redislock.so"
 	TEST_VERSIONS+=current$'\t'$root$'\t'$work/redislock.so

@@ -31,6 +31,11 @@ final class Version
 		return array_reverse(self::all())[1];
 	}
 
+	public static function release(string $name): self
+	{
+		return array_column(self::releases(), null, 'name')[$name];
+	}
+
 	public static function current(): self
 	{
 		return array_reverse(self::all())[0];

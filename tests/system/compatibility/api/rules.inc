@@ -18,6 +18,7 @@ function is_subtype(string $narrow, string $wide, array $surface): bool
 	foreach ($members($narrow) as $member) {
 		$accepts = fn ($type) => in_array($type, [$member, 'mixed', 'untyped'], true)
 			|| isset($surface["$member is a $type"])
+			|| ($type === 'object' && ctype_upper($member[0]))
 			|| in_array("$member $type", ['Closure callable', 'array iterable'], true);
 		if (array_filter($members($wide), $accepts) === []) {
 			return false;

@@ -42,6 +42,8 @@ $cases = [
 	[$interface, '(int', '(?int', 'A::f(): parameter $a was int, is ?int'],
 	[$interface, '?bool', 'bool', 'A::f(): returned ?bool, returns bool'],
 	[$class, '$a = 1', '$a = 1, $b = 2', null],
+	['final class A { function f(int $a) {} }', 'int', 'object', 'A::f(): parameter $a was int, is object'],
+	['final class A { function f(\PDO|\Closure $a) {} }', '\PDO|\Closure', 'object', null],
 	[$class, '?int', 'int|string|null', null],
 	[$class, '?bool', 'bool', null],
 	[$class, 'const', 'function g() {} const', null],

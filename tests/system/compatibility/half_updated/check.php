@@ -1,8 +1,9 @@
 <?php
 
 /*
- * A server has the current packages and CLI, but still the last release's extension or polyfill. Its worker stops with
- * one error that names both versions, and leaves the jobs to a worker that has been updated completely.
+ * A server has the current packages and CLI, but still an earlier extension or polyfill. With that of 2.0, its worker
+ * stops with one error that names both versions, and leaves the jobs to a worker that has been updated completely. That
+ * of the last release has all that the packages need, so the jobs run.
  */
 
 declare(strict_types=1);
@@ -11,7 +12,8 @@ require __DIR__ . '/../versions.inc';
 require __DIR__ . '/../api/tool.inc';
 
 $current = Version::current();
-$old = Version::lastRelease();
+$old = Version::release('2.0.0');
+$last = Version::lastRelease();
 $settings = ['redislock.timeout' => '20', 'redislock.connect_timeout' => '20'];
 $applications = ['laravel' => ['redislock', 'array'], 'symfony' => ['']];
 foreach (['extension' => $old, 'polyfill' => $old->onPolyfill()] as $part => $locks) {
@@ -29,6 +31,10 @@ foreach (['extension' => $old, 'polyfill' => $old->onPolyfill()] as $part => $lo
 			check(count($seen['errors']) === 1 && $isClear, "$what: one clear error", errors: $seen['errors']);
 
 			same(['started' => 2, 'queued' => 0, 'errors' => []], $call($current, 'work'), "$what: after the update");
+
+			$call($current, 'send');
+			$seen = $call($current->withLocksOf($part === 'polyfill' ? $last->onPolyfill() : $last), 'work');
+			same(['started' => 2, 'queued' => 0, 'errors' => []], $seen, "$framework $variant on the last $part");
 		}
 	}
 }
