@@ -208,7 +208,10 @@ final class Fenced
 				try {
 					$move();
 				} catch (Throwable $problem) {
-					$problems[] = $transaction->isRefusedCommit($problem) ? throw $problem : $problem;
+					if ($transaction->isRefusedCommit($problem)) {
+						throw $problem;
+					}
+					$problems[] = $transaction->hiddenConflict($problem) ?? $problem;
 				}
 			});
 		} catch (NotInTransactionException $ended) {

@@ -98,6 +98,17 @@ final class FencedTransaction
 		return $error !== null && $this->raw->dialect->isRefusedCommit($error);
 	}
 
+	/**
+	 * once() hides a deadlock that has ended the transaction, or the work might catch it and write on. The caller needs
+	 * that exception in order to retry.
+	 */
+	public function hiddenConflict(Throwable $problem): ?Throwable
+	{
+		$cause = $problem instanceof NotInTransactionException ? $problem->getPrevious() : null;
+		$error = self::driverError($cause);
+		return $error !== null && $this->raw->dialect->isConflict($error) ? $cause : null;
+	}
+
 	/** @param bool $asksServer even if that costs a round trip */
 	private function refuseIfOpen(bool $asksServer): void
 	{
@@ -185,12 +196,9 @@ final class FencedTransaction
 		if ($this->isRefusedCommit($problem)) {
 			return new NotInTransactionException(self::REFUSED, 0, $problem);
 		}
-		// once() hides a deadlock that has ended the transaction, or the work might catch it and write on. The caller
-		// needs that exception in order to retry.
-		$cause = $problem instanceof NotInTransactionException ? $problem->getPrevious() : null;
-		$conflict = self::driverError($cause);
-		if ($cause !== null && $conflict !== null && $this->raw->dialect->isConflict($conflict)) {
-			return $cause;
+		$conflict = $this->hiddenConflict($problem);
+		if ($conflict !== null) {
+			return $conflict;
 		}
 		// This error of PDO has no code.
 		if ($problem instanceof PDOException && $problem->getMessage() === 'There is already an active transaction') {
