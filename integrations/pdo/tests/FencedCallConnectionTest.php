@@ -9,6 +9,7 @@ use DomainException;
 use Exception;
 use Generator;
 use Illuminate\Database\Eloquent\Model;
+use LogicException;
 use mysqli_driver;
 use mysqli_sql_exception;
 use PDO;
@@ -260,6 +261,38 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		$this->assertCount(1, $this->locked(fn () => $layer->pretend($once)));
 		$this->assertSame([true, 1], [$this->locked($once), $this->stored()]);
 		$this->assertSame([], $layer->pretend(fn () => $this->locked($once)));
+	}
+
+	#[TestWith(['sqlite'], 'sqlite')]
+	public function testADryRunOfEloquentCleansNothingUp(string $driver): void
+	{
+		$this->openAs('eloquent', $driver);
+		$this->locked($this->db->add(...));
+		(new FenceGuard($this->pdo))->claim('old', 1_100_000_000_000_000);
+		$cleanUp = new CleanUp($this->db->connection);
+		$this->db->connection->pretend(fn () => $this->assertSame(0, $cleanUp->run()));
+		$this->assertSame(1, $cleanUp->run());
+	}
+
+	#[TestWith(['pdo'], 'mysql, PDO')]
+	#[TestWith(['mysqli'], 'mysql, mysqli')]
+	public function testAFailedCleanUpLeavesNoTransactionOpenWithoutAutocommit(string $kind): void
+	{
+		$this->openAs($kind, 'mysql');
+		$this->locked($this->db->add(...));
+		($this->db->exec)('SET autocommit = 0');
+		$cleanUp = new CleanUp($this->db->connection);
+		$guard = new FenceGuard($this->pdo);
+
+		$guard->claim('old', 1_100_000_000_000_000);
+		$this->pdo->exec("CREATE TRIGGER fail BEFORE DELETE ON redislock_fences FOR EACH ROW SIGNAL SQLSTATE '45000'");
+		$this->assertThrows(PDOException::class, '45000', $cleanUp->run(...));
+		$this->locked($this->db->add(...));
+
+		$this->pdo->exec("UPDATE redislock_fences SET fence = 12 WHERE resource = 'old'");
+		$this->assertThrows(LogicException::class, 'not redislock timestamps', $cleanUp->run(...));
+		$this->locked($this->db->add(...));
+		$this->assertSame(3, $this->stored());
 	}
 
 	#[DataProviderExternal(Db::class, 'all')]
