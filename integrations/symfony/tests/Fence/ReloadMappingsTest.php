@@ -50,9 +50,12 @@ final class ReloadMappingsTest extends FenceTestCase
 		$own->gone = 1;
 		$this->app->entities->flush();
 		$this->app->other->exec('UPDATE depot_keepers SET gone = 1, version = 2 WHERE id = 2');
-		$read = static fn () => self::ids($depot->keepers);
-		$this->assertSame([1], $this->app->handle($read, Shop::stamp('keeper:2')));
-		$this->assertSame([1, 1], [$other->gone, $other->version]);
+		$read = static function () use ($depot, $other, &$seen): void {
+			$seen = [self::ids($depot->keepers), $other->gone, $other->version];
+		};
+		$refusal = $this->failureOf(fn () => $this->app->handle($read, Shop::stamp('keeper:2')));
+		$this->assertSame([[1], 1, 1], $seen);
+		$this->assertSame('OptimisticLockException', Shop::cause($refusal), 'it has not refreshed the newer version');
 	}
 
 	public function testAnEagerReferenceThatAFilterHidesStaysNull(): void

@@ -61,10 +61,15 @@ final class ReloadPropertyTest extends ShapesTestCase
 		$case = "$seed: " . implode('; ', [...array_keys($own), ...$statements]);
 
 		$after = null;
-		$work = new Work(static function () use ($entities, &$after): void {
+		$hasNewerVersion = preg_grep('/version = 2/', $statements) !== [];
+		$work = new Work(static function () use ($entities, $hasNewerVersion, &$after): void {
 			$after = self::state($entities);
+			if ($hasNewerVersion) {
+				$entities->refresh($entities->find(Contract::class, 1));
+			}
 		});
-		$stamps = [Shop::stamp(), new TransportNamesStamp($this->some(['sync']))];
+		// Only work that names the contract gets the values of its newer version, and must then refresh it.
+		$stamps = [Shop::stamp('contract:1'), new TransportNamesStamp($this->some(['sync']))];
 		$dispatch = static fn () => $shop->dispatch($work, ...$stamps);
 		if (self::isConflict($own, $statements)) {
 			$this->assertInstanceOf(OptimisticLockException::class, $this->failureOf($dispatch), $case);
@@ -81,6 +86,7 @@ final class ReloadPropertyTest extends ShapesTestCase
 		foreach ($before as $id => $properties) {
 			if (isset($properties['version'])) {
 				$this->assertSame($properties['version'], $after[$id]['version'], "$case: the version");
+				$this->assertSame($hasNewerVersion, $after[$id]['fee'] !== $properties['fee'], "$case: the fee");
 			}
 			foreach ($after[$id] ?? [] as $name => $now) {
 				$kept = array_intersect($properties[$name]['members'] ?? [], $now['members'] ?? []);
