@@ -12,6 +12,7 @@ use RedisLock\LostException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Support\Connections;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\DelayedMessageHandlingException;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
@@ -124,12 +125,17 @@ final class Dispatches
 			$this->heldBack = null;
 		}
 		$isHandlersFailure = $failure?->getPrevious() instanceof HandlerFailedException;
-		foreach ($acknowledgements as [$stamp, $envelope, $problem, $wasInTransaction]) {
+		// A deferred message only runs after the commit. As in a worker's own flush, it fails the last message alone.
+		$isDelayed = $failure?->getPrevious() instanceof DelayedMessageHandlingException;
+		foreach ($acknowledgements as $index => [$stamp, $envelope, $problem, $wasInTransaction]) {
 			// The handler's own exception does not undo the work that it has committed before.
-			if ($failure === null || ($isHandlersFailure && !$wasInTransaction)) {
+			$isSpared = $isDelayed
+				? $index !== array_key_last($acknowledgements)
+				: $failure === null || ($isHandlersFailure && !$wasInTransaction);
+			if ($isSpared) {
 				$stamp->ack($envelope, $problem);
 			} else {
-				$stamp->ack($envelope->withoutAll(HandledStamp::class), $problem ?? $failure);
+				$stamp->ack($envelope->withoutAll(HandledStamp::class), $isDelayed ? $failure : $problem ?? $failure);
 			}
 		}
 		return $failure;

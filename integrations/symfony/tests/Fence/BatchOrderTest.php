@@ -92,6 +92,28 @@ final class BatchOrderTest extends FenceTestCase
 		$this->assertSame([2, []], [$attempts, $shop->column('SELECT id FROM messenger_messages')]);
 	}
 
+	#[TestWith([true, []])]
+	#[TestWith([false, []])]
+	#[TestWith([true, ['doctrine_transaction']])]
+	#[TestWith([false, ['doctrine_transaction']])]
+	public function testAFailedDeferredMessageOnlyRepeatsTheLastOfItsBatch(bool $isFenced, array $middleware): void
+	{
+		$shop = $this->shop(settings: ['middleware' => $middleware]);
+		$shop->service(BatchHandler::class)->size = 3;
+		$second = function () use ($shop): void {
+			if ($this->order === [1]) {
+				$failing = new Work(static fn () => throw new DomainException());
+				$shop->dispatch($failing, new DispatchAfterCurrentBusStamp());
+			}
+			$this->order[] = 2;
+		};
+		$shop->queue(new BatchWork(new Work(fn () => $this->order[] = 1)), Shop::stamp('a', $isFenced));
+		$shop->queue(new BatchWork(new Work($second)), Shop::stamp('b', $isFenced));
+		$shop->queue(new Work(fn () => $this->order[] = 3), Shop::stamp('a', $isFenced));
+		$fates = $shop->consume();
+		$this->assertSame([[1, 2, 3, 2], ['handled', 'DomainException', 'handled', 'handled']], [$this->order, $fates]);
+	}
+
 	#[TestWith([true])]
 	#[TestWith([false])]
 	public function testAnAcknowledgedBatchThatTheBusRollsBackIsRetried(bool $isFenced): void
