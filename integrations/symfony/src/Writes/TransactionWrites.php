@@ -4,6 +4,9 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Writes;
 
+use Closure;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Events;
 use RedisLock\Pdo\Sql\Statement;
 use RedisLock\Pdo\Sql\TransactionSql;
 
@@ -21,15 +24,43 @@ final class TransactionWrites
 
 	public bool $areRolledBack = false;
 
-	public static function watch(): self
+	/** @var array<int, true> one entry for each connection with uncommitted writes */
+	private array $pending = [];
+
+	/** @param array<EntityManagerInterface> $managers */
+	private function __construct(private array $managers, private ?Closure $whenSaved)
 	{
-		$writes = new self();
+	}
+
+	/**
+	 * @param array<EntityManagerInterface> $managers
+	 * @param Closure(): void $whenSaved runs after a commit, and after a flush of these managers, if all writes so far
+	 *        are committed
+	 */
+	public static function watch(array $managers, Closure $whenSaved): self
+	{
+		$writes = new self($managers, $whenSaved);
+		foreach ($managers as $manager) {
+			$manager->getEventManager()->addEventListener(Events::postFlush, $writes);
+		}
 		return self::$running[spl_object_id($writes)] = $writes;
 	}
 
 	public function stop(): void
 	{
 		unset(self::$running[spl_object_id($this)]);
+		foreach ($this->managers as $manager) {
+			$manager->getEventManager()->removeEventListener(Events::postFlush, $this);
+		}
+		// An open transaction keeps this object.
+		$this->managers = [];
+		$this->whenSaved = null;
+	}
+
+	/** A flush only marks its collections as clean after its commit. */
+	public function postFlush(): void
+	{
+		$this->reportIfSaved();
 	}
 
 	/** For each statement in a transaction of a fenced connection. */
@@ -42,14 +73,24 @@ final class TransactionWrites
 		if (!Statement::watched($sql, $isMySql ? 'mysql' : 'pgsql', hasEscapes: $isMySql)->mayWrite()) {
 			return;
 		}
+		$connection = spl_object_id($listeners);
 		foreach (self::$running as $id => $writes) {
-			$writes->exist = true;
-			$listeners->add("writes $id", $writes->end(...));
+			$writes->exist = $writes->pending[$connection] = true;
+			$listeners->add("writes $id", static fn (bool $isCommitted) => $writes->end($connection, $isCommitted));
 		}
 	}
 
-	private function end(bool $isCommitted): void
+	private function end(int $connection, bool $isCommitted): void
 	{
+		unset($this->pending[$connection]);
 		$this->areRolledBack = $this->areRolledBack || !$isCommitted;
+		$this->reportIfSaved();
+	}
+
+	private function reportIfSaved(): void
+	{
+		if ($this->pending === [] && !$this->areRolledBack) {
+			$this->whenSaved?->__invoke();
+		}
 	}
 }

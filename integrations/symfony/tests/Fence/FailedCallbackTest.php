@@ -170,6 +170,34 @@ final class FailedCallbackTest extends EditingTestCase
 		$this->assertStored($isSaved ? ['attempts' => [1], 'visits' => [1, 0]] : []);
 	}
 
+	#[TestWith([false])]
+	#[TestWith([true])]
+	public function testAnOuterCallbackMayGoOnIfItsChangesWereCommittedBeforeARollback(bool $isInTransaction): void
+	{
+		$this->start();
+		$this->fenced(function () use ($isInTransaction): void {
+			$this->post()->attempts++;
+			$this->post()->addComment(new Comment('outer'));
+			$this->throwAfter(function () use ($isInTransaction): void {
+				$flush = fn () => $this->app->entities->flush();
+				if ($isInTransaction) {
+					$this->app->db->transactional($flush);
+				} else {
+					$flush();
+				}
+				$this->app->db->beginTransaction();
+				$this->post()->attempts++;
+				$flush();
+				$this->app->db->rollBack();
+			});
+			$this->app->service('doctrine')->resetManager();
+			$this->author()->visits++;
+		}, 'outer');
+		$this->assertSame([1], $this->app->column("SELECT COUNT(*) FROM edit_comments WHERE text = 'outer'"));
+		$this->app->other->exec("DELETE FROM edit_comments WHERE text = 'outer'");
+		$this->assertStored(['attempts' => [1], 'visits' => [1, 0]]);
+	}
+
 	#[TestWith(['commit', true])]
 	#[TestWith(['rollBack', false])]
 	#[TestWith(['stay open', false])]
