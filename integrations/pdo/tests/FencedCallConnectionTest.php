@@ -289,10 +289,19 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		$this->assertThrows(PDOException::class, '45000', $cleanUp->run(...));
 		$this->locked($this->db->add(...));
 
+		// The DELETE that waits for this row is the first statement of its transaction.
+		$this->pdo->exec('BEGIN');
+		$this->pdo->query("SELECT 1 FROM redislock_fences WHERE resource = 'old' FOR UPDATE")->fetchAll();
+		($this->db->exec)('SET innodb_lock_wait_timeout = 1');
+		$this->assertThrows(PDOException::class, 'Lock wait timeout', $cleanUp->run(...));
+		$this->pdo->exec('ROLLBACK');
+		($this->db->exec)('DO 0'); // PDO only learns of an open transaction from a statement that succeeds.
+		$this->locked($this->db->add(...));
+
 		$this->pdo->exec("UPDATE redislock_fences SET fence = 12 WHERE resource = 'old'");
 		$this->assertThrows(LogicException::class, 'not redislock timestamps', $cleanUp->run(...));
 		$this->locked($this->db->add(...));
-		$this->assertSame(3, $this->stored());
+		$this->assertSame(4, $this->stored());
 	}
 
 	#[DataProviderExternal(Db::class, 'all')]
@@ -307,8 +316,8 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 				$ended[] = $name;
 			}
 		};
-		$fails = static fn (): Generator => yield self::refuse();
-		$holding = static fn (Generator $held): Closure => static fn () => $held;
+		$fails = static fn (): Generator => [yield 1, self::refuse()];
+		$holding = static fn (Generator $held): Closure => static fn () => $held->key();
 		$setting = ini_set('zend.exception_ignore_args', '0');
 		gc_disable();
 		try {
