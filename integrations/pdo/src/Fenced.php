@@ -114,13 +114,19 @@ final class Fenced
 	{
 		$this->hold($names, $wait, function (Lease $lease) use ($items, $callback): void {
 			$cursor = (static fn (): Generator => yield from $items)();
-			$work = static fn () => OnceCallback::refuseGenerator($callback($cursor->current(), $cursor->key()));
-			$advance = is_array($items)
-				? static fn (Closure $move) => $move()
-				: fn (Closure $move) => $this->advance($lease, $move);
-			for ($advance($cursor->valid(...)); $cursor->valid(); $advance($cursor->next(...))) {
+			$work = static function () use ($cursor, $callback): void {
+				// This starts a generator, so a table that it empties first is kept if the first item fails.
+				if ($cursor->valid()) {
+					OnceCallback::refuseGenerator($callback($cursor->current(), $cursor->key()));
+				}
+			};
+			$next = is_array($items) ? $cursor->next(...) : fn () => $this->advance($lease, $cursor);
+			do {
 				$this->commit($lease, $work);
-			}
+				if ($cursor->valid()) {
+					$next();
+				}
+			} while ($cursor->valid());
 		});
 	}
 
@@ -199,14 +205,16 @@ final class Fenced
 	/**
 	 * Resumes a generator in a transaction of its own, because it may read and write too. That transaction commits even
 	 * if the generator throws. Its note that the previous item is done would otherwise be lost, and the item repeated.
+	 *
+	 * @param Generator<mixed, mixed> $cursor
 	 */
-	private function advance(Lease $lease, Closure $move): void
+	private function advance(Lease $lease, Generator $cursor): void
 	{
 		$problems = [];
 		try {
-			$this->commit($lease, static function (FencedTransaction $transaction) use ($move, &$problems): void {
+			$this->commit($lease, static function (FencedTransaction $transaction) use ($cursor, &$problems): void {
 				try {
-					$move();
+					$cursor->next();
 				} catch (Throwable $problem) {
 					if ($transaction->isRefusedCommit($problem)) {
 						throw $problem;

@@ -163,6 +163,21 @@ final class FencedCallTest extends FencedCallTestCase
 		$this->assertUsableWith(3);
 	}
 
+	/** An import that empties its table first must not leave it empty if the file is refused. */
+	#[DataProviderExternal(Server::class, 'all')]
+	public function testTheStartOfAGeneratorIsRolledBackWithItsFirstItem(string $driver): void
+	{
+		$this->open($driver);
+		$refuse = static fn () => throw new DomainException('wrong file');
+		foreach ([[$refuse, fn () => 1], [fn () => 1, $refuse]] as [$read, $save]) {
+			$items = (fn () => [$this->add(10), yield $read()])();
+			$this->assertThrows(DomainException::class, 'wrong file', fn () => $this->fenced->each('a', $items, $save));
+			$this->assertSame(0, $this->stored());
+		}
+		$this->fenced->each('a', (fn () => [$this->add(10), yield from []])(), $refuse);
+		$this->assertUsableWith(10);
+	}
+
 	#[DataProvider('serversThatRefuseCommits')]
 	public function testAGeneratorsWritesAreFencedAndItsOwnErrorIsReported(string $driver): void
 	{

@@ -207,8 +207,9 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 		$fenced = Fenced::on($db->connection, $this->redis->client());
 		$once = fn () => $fenced->once('id', fn () => [$db->add(), $this->meetDeadlock($db->exec)]);
 		$this->assertThrows($class, 'Deadlock', fn () => $fenced->run('a', $once));
-		$items = static fn (): iterable => yield $once();
-		$this->assertThrows($class, 'Deadlock', fn () => $fenced->each('a', $items(), fn () => null));
+		foreach ([static fn (): iterable => yield $once(), static fn (): iterable => [yield 1, $once()]] as $items) {
+			$this->assertThrows($class, 'Deadlock', fn () => $fenced->each('a', $items(), fn () => null));
+		}
 		$this->assertTrue($fenced->run('a', fn () => $fenced->once('id', $db->add(...))));
 		$this->assertSame(1, $this->stored());
 	}

@@ -44,8 +44,8 @@ final class FencedCallUnreadResultTest extends FencedCallTestCase
 	{
 		$this->openAs($kind);
 		$items = function (): iterable {
-			$this->failWithUnreadResult($result);
 			yield 1;
+			$this->failWithUnreadResult($result);
 		};
 		$call = fn () => $this->fenced->each('a', $items(), fn () => null);
 		$this->assertThrows(CannotFenceException::class, 'could not undo', $call);
