@@ -304,6 +304,41 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		$this->assertSame(4, $this->stored());
 	}
 
+	#[TestWith(['mysql'], 'mysql')]
+	public function testACleanUpLeavesAloneATransactionThatAFailedStatementHasBegun(string $driver): void
+	{
+		$this->openAs('pdo', $driver);
+		$db = $this->db->connection;
+		$db->exec("CREATE PROCEDURE half() BEGIN UPDATE writes SET value = 7; SIGNAL SQLSTATE '45000'; END");
+		try {
+			$db->exec('SET autocommit = 0');
+			$this->assertThrows(PDOException::class, '45000', fn () => $db->exec('CALL half()'));
+			$this->assertThrows(LogicException::class, 'outside of a transaction', (new CleanUp($db))->run(...));
+			$db->exec('COMMIT');
+			$this->assertSame(7, $this->stored());
+		} finally {
+			$db->exec('DROP PROCEDURE half');
+		}
+	}
+
+	#[TestWith(['mysql'], 'mysql')]
+	public function testACleanUpThatAnErrorHandlerEndsLeavesNoTransactionOpen(string $driver): void
+	{
+		$this->openAs('pdo', $driver);
+		$db = $this->db->connection;
+		$this->pdo->exec("CREATE TRIGGER fail BEFORE INSERT ON redislock_fences FOR EACH ROW SIGNAL SQLSTATE '45000'");
+		$db->exec('SET autocommit = 0');
+		$db->setAttribute(PDO::ATTR_ERRMODE, PDO::ERRMODE_WARNING);
+		set_error_handler(static fn (int $level, string $message) => throw new Exception($message));
+		try {
+			$this->assertThrows(Exception::class, '45000', (new CleanUp($db))->run(...));
+		} finally {
+			restore_error_handler();
+		}
+		$db->exec('DO 0');
+		$this->assertFalse($db->inTransaction());
+	}
+
 	#[DataProviderExternal(Db::class, 'all')]
 	public function testAFailedCallKeepsNothingOfItsCallerAlive(string $kind, string $driver): void
 	{
