@@ -98,7 +98,7 @@ final class Batches
 	private function process(array $batch): bool
 	{
 		[, $last, , $bus] = $batch[count($batch) - 1];
-		$failure = $this->dispatches->acknowledgeAfter(static function () use ($last, $bus): ?Throwable {
+		$flush = static function () use ($last, $bus): ?Throwable {
 			try {
 				$bus()->dispatch($last->with(new FlushBatchHandlersStamp(true)));
 				return null;
@@ -106,13 +106,16 @@ final class Batches
 				// Wrap it, because a worker retries the envelope that an exception carries, which is the last one.
 				return new RuntimeException("The batch has failed: {$problem->getMessage()}", 0, $problem);
 			}
-		});
+		};
+		$outcomes = static fn (): array => array_map(static fn (array $one): ?bool => $one[2]->hasFailed, $batch);
+		$areAllAnswered = static fn (): bool => !in_array(null, $outcomes(), true);
+		$failure = $this->dispatches->acknowledgeAfter($flush, $areAllAnswered);
 		foreach ($failure === null ? [] : $batch as [$stamp, $envelope, $held]) {
 			if ($held->hasFailed === null) {
 				$stamp->ack($envelope->withoutAll(NoAutoAckStamp::class)->withoutAll(HandledStamp::class), $failure);
 			}
 		}
-		return $failure !== null || in_array(true, array_column(array_column($batch, 2), 'hasFailed'), true);
+		return $failure !== null || in_array(true, $outcomes(), true);
 	}
 
 	/** Doctrine only clears its managers after the acknowledgements, which is too late for the next message. */

@@ -116,6 +116,20 @@ final class BatchOrderTest extends FenceTestCase
 
 	#[TestWith([true])]
 	#[TestWith([false])]
+	public function testAnExceptionAfterAllAcknowledgementsFailsTheLastMessage(bool $isFenced): void
+	{
+		$shop = $this->shop();
+		$shop->service(BatchHandler::class)->size = 3;
+		$shop->service(BatchHandler::class)->atEnd = static fn () => throw new DomainException();
+		$shop->queue(new BatchWork(new Work(fn () => $this->order[] = 1)), Shop::stamp('a', $isFenced));
+		$shop->queue(new BatchWork(new Work(fn () => $this->order[] = 2)), Shop::stamp('b', $isFenced));
+		$shop->queue(new Work(fn () => $this->order[] = 3), Shop::stamp('a', $isFenced));
+		$fates = $shop->consume();
+		$this->assertSame([[1, 2, 3, 2], ['handled', 'DomainException', 'handled', 'handled']], [$this->order, $fates]);
+	}
+
+	#[TestWith([true])]
+	#[TestWith([false])]
 	public function testAnAcknowledgedBatchThatTheBusRollsBackIsRetried(bool $isFenced): void
 	{
 		$shop = $this->shop(settings: ['middleware' => ['doctrine_transaction']]);

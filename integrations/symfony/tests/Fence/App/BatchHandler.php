@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence\App;
 
+use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use Exception;
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
@@ -17,6 +18,9 @@ final class BatchHandler implements BatchHandlerInterface
 	use BatchHandlerTrait;
 
 	public int $size = 2;
+
+	/** Runs once, after the acknowledgements. */
+	public ?Closure $atEnd = null;
 
 	public function __construct(private readonly EntityManagerInterface $entities)
 	{
@@ -37,6 +41,8 @@ final class BatchHandler implements BatchHandlerInterface
 				$ack->nack($problem);
 			}
 		}
+		[$atEnd, $this->atEnd] = [$this->atEnd, null];
+		$atEnd?->__invoke();
 	}
 
 	private function getBatchSize(): int
