@@ -24,22 +24,22 @@ final class TransactionWrites
 
 	public bool $areRolledBack = false;
 
-	/** @var array<int, true> one entry for each connection with uncommitted writes */
-	private array $pending = [];
+	/** Those of the transaction with the latest write, until it ends. */
+	private ?TransactionListeners $uncommitted = null;
 
 	/** @param array<EntityManagerInterface> $managers */
-	private function __construct(private array $managers, private ?Closure $whenSaved)
+	private function __construct(private array $managers, private ?Closure $whenFlushed)
 	{
 	}
 
 	/**
 	 * @param array<EntityManagerInterface> $managers
-	 * @param Closure(): void $whenSaved runs after a commit, and after a flush of these managers, if all writes so far
-	 *        are committed
+	 * @param Closure(): (Closure(bool): void) $whenFlushed runs after each flush of these managers. What it returns
+	 *        learns whether that flush was committed
 	 */
-	public static function watch(array $managers, Closure $whenSaved): self
+	public static function watch(array $managers, Closure $whenFlushed): self
 	{
-		$writes = new self($managers, $whenSaved);
+		$writes = new self($managers, $whenFlushed);
 		foreach ($managers as $manager) {
 			$manager->getEventManager()->addEventListener(Events::postFlush, $writes);
 		}
@@ -54,13 +54,20 @@ final class TransactionWrites
 		}
 		// An open transaction keeps this object.
 		$this->managers = [];
-		$this->whenSaved = null;
+		$this->whenFlushed = $this->uncommitted = null;
 	}
 
-	/** A flush only marks its collections as clean after its commit. */
 	public function postFlush(): void
 	{
-		$this->reportIfSaved();
+		$listener = $this->whenFlushed?->__invoke();
+		if ($listener === null) {
+			return;
+		}
+		if ($this->uncommitted === null) {
+			$listener(true);
+		} else {
+			$this->uncommitted->add('flush ' . spl_object_id($listener), $listener);
+		}
 	}
 
 	/** For each statement in a transaction of a fenced connection. */
@@ -73,24 +80,16 @@ final class TransactionWrites
 		if (!Statement::watched($sql, $isMySql ? 'mysql' : 'pgsql', hasEscapes: $isMySql)->mayWrite()) {
 			return;
 		}
-		$connection = spl_object_id($listeners);
 		foreach (self::$running as $id => $writes) {
-			$writes->exist = $writes->pending[$connection] = true;
-			$listeners->add("writes $id", static fn (bool $isCommitted) => $writes->end($connection, $isCommitted));
+			$writes->exist = true;
+			$writes->uncommitted = $listeners;
+			$listeners->add("writes $id", $writes->end(...));
 		}
 	}
 
-	private function end(int $connection, bool $isCommitted): void
+	private function end(bool $isCommitted): void
 	{
-		unset($this->pending[$connection]);
+		$this->uncommitted = null;
 		$this->areRolledBack = $this->areRolledBack || !$isCommitted;
-		$this->reportIfSaved();
-	}
-
-	private function reportIfSaved(): void
-	{
-		if ($this->pending === [] && !$this->areRolledBack) {
-			$this->whenSaved?->__invoke();
-		}
 	}
 }

@@ -198,6 +198,38 @@ final class FailedCallbackTest extends EditingTestCase
 		$this->assertStored(['attempts' => [1], 'visits' => [1, 0]]);
 	}
 
+	/** @param list<string> $steps */
+	#[TestWith([['begin', 'sql', 'rollBack', 'flush'], true])]
+	#[TestWith([['begin', 'flush', 'begin', 'sql', 'rollBack', 'commit'], true])]
+	#[TestWith([['begin', 'begin', 'flush', 'commit', 'commit', 'begin', 'sql', 'rollBack'], true])]
+	#[TestWith([['begin', 'begin', 'flush', 'rollBack', 'flush', 'commit'], false])]
+	#[TestWith([['begin', 'begin', 'flush', 'commit', 'rollBack', 'flush'], false])]
+	public function testAnOuterCallbackDependsOnTheFlushThatWroteItsChanges(array $steps, bool $isSaved): void
+	{
+		$this->start();
+		$db = $this->app->db;
+		$db->setNestTransactionsWithSavepoints(true);
+		$take = fn (string $step) => match ($step) {
+			'begin' => $db->beginTransaction(),
+			'sql' => $db->executeStatement('DELETE FROM edit_comments'),
+			'flush' => $this->app->entities->flush(),
+			'commit' => $db->commit(),
+			'rollBack' => $db->rollBack(),
+		};
+		$outer = fn () => $this->fenced(function () use ($steps, $take): void {
+			$this->post()->attempts++;
+			$this->throwAfter(static fn () => array_map($take, $steps));
+			$this->app->service('doctrine')->resetManager();
+			$this->author()->visits++;
+		}, 'outer');
+		if ($isSaved) {
+			$outer();
+		} else {
+			$this->assertStringContainsString('An inner run() has failed', $this->failureOf($outer)->getMessage());
+		}
+		$this->assertStored($isSaved ? ['attempts' => [1], 'visits' => [1, 0]] : []);
+	}
+
 	#[TestWith(['commit', true])]
 	#[TestWith(['rollBack', false])]
 	#[TestWith(['stay open', false])]
