@@ -12,7 +12,6 @@ use Illuminate\Support\Facades\Auth;
 use Illuminate\Support\Facades\Route;
 use Illuminate\Testing\TestResponse;
 use PHPUnit\Framework\Attributes\DataProvider;
-use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Tests\Support\RouteTestCase;
 
 /** What earlier code has hidden in a user's related models, or added to them. The control has no lock. */
@@ -91,18 +90,6 @@ final class FencedRouteRelationsTest extends RouteTestCase
 		$this->prepareRoutes(static fn ($user) => $user->audited->audit(), static fn () => self::add());
 		$this->send('/locked')->assertOk();
 		$this->assertCounters(1, 0);
-	}
-
-	#[TestWith([false, 200])]
-	#[TestWith([true, 409])]
-	public function testAPropertyThatAListenerDerivesFromAChangedRowIsNoFlag(bool $isSetByHand, int $status): void
-	{
-		$early = static fn ($user) => $user->memo->restriction .= $isSetByHand ? ', frozen' : '';
-		$this->prepareRoutes($early, static fn () => Auth::user()->memo->restriction);
-		Memo::retrieved(static fn (Memo $memo) => $memo->restriction = "for $memo->body");
-		$this->meanwhile = "UPDATE notes SET body = 'new'";
-		$response = $this->send('/locked')->assertStatus($status);
-		$this->assertSame(!$isSetByHand, $response->getContent() === 'for new');
 	}
 
 	public function testANewRowHidesTheSameColumnsAndIsCounted(): void

@@ -172,10 +172,6 @@ final class ReplacedModels
 		if (!$isSameRow) {
 			$filled = array_diff_assoc($own($new), $own($new->newInstance()));
 			$properties = array_diff_key($properties, $filled);
-		} elseif ($properties !== []) {
-			// What a listener has derived from the old row is not lost, because it has also seen the new one.
-			$derived = $own($old->newFromBuilder($old->getRawOriginal()));
-			$properties = array_diff_assoc($properties, $derived);
 		}
 		return array_key_first(array_diff_key($attributes, $new->getAttributes()) + $shadows + $properties);
 	}
