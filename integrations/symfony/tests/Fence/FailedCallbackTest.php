@@ -199,12 +199,10 @@ final class FailedCallbackTest extends EditingTestCase
 	}
 
 	/** @param list<string> $steps */
-	#[TestWith([['begin', 'sql', 'rollBack', 'flush'], true])]
-	#[TestWith([['begin', 'flush', 'begin', 'sql', 'rollBack', 'commit'], true])]
-	#[TestWith([['begin', 'begin', 'flush', 'commit', 'commit', 'begin', 'sql', 'rollBack'], true])]
-	#[TestWith([['begin', 'begin', 'flush', 'rollBack', 'flush', 'commit'], false])]
-	#[TestWith([['begin', 'begin', 'flush', 'commit', 'rollBack', 'flush'], false])]
-	public function testAnOuterCallbackDependsOnTheFlushThatWroteItsChanges(array $steps, bool $isSaved): void
+	#[TestWith([['begin', 'sql', 'rollBack', 'flush']])]
+	#[TestWith([['begin', 'flush', 'begin', 'sql', 'rollBack', 'commit']])]
+	#[TestWith([['begin', 'begin', 'flush', 'commit', 'commit', 'begin', 'sql', 'rollBack']])]
+	public function testAnOuterCallbackMayGoOnIfOnlyOtherWritesWereRolledBack(array $steps): void
 	{
 		$this->start();
 		$db = $this->app->db;
@@ -216,49 +214,13 @@ final class FailedCallbackTest extends EditingTestCase
 			'commit' => $db->commit(),
 			'rollBack' => $db->rollBack(),
 		};
-		$outer = fn () => $this->fenced(function () use ($steps, $take): void {
+		$this->fenced(function () use ($steps, $take): void {
 			$this->post()->attempts++;
 			$this->throwAfter(static fn () => array_map($take, $steps));
 			$this->app->service('doctrine')->resetManager();
 			$this->author()->visits++;
 		}, 'outer');
-		if ($isSaved) {
-			$outer();
-		} else {
-			$this->assertStringContainsString('An inner run() has failed', $this->failureOf($outer)->getMessage());
-		}
-		$this->assertStored($isSaved ? ['attempts' => [1], 'visits' => [1, 0]] : []);
-	}
-
-	#[TestWith(['commit', true])]
-	#[TestWith(['rollBack', false])]
-	#[TestWith(['stay open', false])]
-	public function testAnOuterCallbackFailsIfAnInnerFlushOfItsChangesIsUndone(string $end, bool $isSaved): void
-	{
-		$this->start();
-		$outer = function () use ($end): void {
-			$this->post()->attempts++;
-			$this->throwAfter(function () use ($end): void {
-				$this->app->db->beginTransaction();
-				$this->app->entities->flush();
-				if ($end !== 'stay open') {
-					$this->app->db->$end();
-				}
-				$this->post()->title = 'lost';
-			});
-			if ($this->app->db->isTransactionActive()) {
-				$this->app->db->rollBack();
-			}
-			$this->app->service('doctrine')->resetManager();
-			$this->author()->visits++;
-		};
-		if ($isSaved) {
-			$this->fenced($outer, 'outer');
-		} else {
-			$problem = $this->failureOf(fn () => $this->fenced($outer, 'outer'));
-			$this->assertStringContainsString('An inner run() has failed', $problem->getMessage());
-		}
-		$this->assertStored($isSaved ? ['attempts' => [1], 'visits' => [1, 0]] : []);
+		$this->assertStored(['attempts' => [1], 'visits' => [1, 0]]);
 	}
 
 	public function testAnEntityThatTheCallerThenDetachesIsNotChangedInSilence(): void
