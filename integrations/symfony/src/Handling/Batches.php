@@ -5,6 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Handling;
 
 use Closure;
+use Psr\Log\LoggerInterface;
+use RedisLock\Common\Support\Printable;
 use RedisLock\Symfony\Reload\Unflushed;
 use RedisLock\Symfony\Requeueing\MessageLabel;
 use RedisLock\Symfony\Requirements\Requirements;
@@ -39,6 +41,7 @@ final class Batches
 		private readonly Dispatches $dispatches,
 		private readonly Connections $connections,
 		private readonly Closure $databases,
+		private readonly ?LoggerInterface $logger,
 	) {
 		$this->waiting = new WeakMap();
 	}
@@ -98,7 +101,7 @@ final class Batches
 	private function process(array $batch): bool
 	{
 		[, $last, , $bus] = $batch[count($batch) - 1];
-		$flush = static function () use ($last, $bus): ?Throwable {
+		$failure = $this->dispatches->acknowledgeAfter(static function () use ($last, $bus): ?Throwable {
 			try {
 				$bus()->dispatch($last->with(new FlushBatchHandlersStamp(true)));
 				return null;
@@ -106,16 +109,21 @@ final class Batches
 				// Wrap it, because a worker retries the envelope that an exception carries, which is the last one.
 				return new RuntimeException("The batch has failed: {$problem->getMessage()}", 0, $problem);
 			}
-		};
-		$outcomes = static fn (): array => array_map(static fn (array $one): ?bool => $one[2]->hasFailed, $batch);
-		$areAllAnswered = static fn (): bool => !in_array(null, $outcomes(), true);
-		$failure = $this->dispatches->acknowledgeAfter($flush, $areAllAnswered);
+		});
+		if ($failure !== null) {
+			// If all messages have been acknowledged, none is left to report it.
+			$this->logger?->error('A batch of {class} was processed early. {problem}', Printable::context([
+				'class' => $last->getMessage()::class,
+				'problem' => $failure->getMessage(),
+				'exception' => $failure,
+			]));
+		}
 		foreach ($failure === null ? [] : $batch as [$stamp, $envelope, $held]) {
 			if ($held->hasFailed === null) {
 				$stamp->ack($envelope->withoutAll(NoAutoAckStamp::class)->withoutAll(HandledStamp::class), $failure);
 			}
 		}
-		return $failure !== null || in_array(true, $outcomes(), true);
+		return $failure !== null || in_array(true, array_column(array_column($batch, 2), 'hasFailed'), true);
 	}
 
 	/** Doctrine only clears its managers after the acknowledgements, which is too late for the next message. */

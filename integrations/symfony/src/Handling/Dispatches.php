@@ -114,9 +114,8 @@ final class Dispatches
 	 * Holds acknowledgements back until a batch's flush has ended, because a middleware may yet roll it back.
 	 *
 	 * @param Closure(): ?Throwable $flush returns its failure, which wraps what the bus has thrown
-	 * @param Closure(): bool $areAllAnswered whether the handler has left no message that could take the failure
 	 */
-	public function acknowledgeAfter(Closure $flush, Closure $areAllAnswered): ?Throwable
+	public function acknowledgeAfter(Closure $flush): ?Throwable
 	{
 		$this->heldBack = [];
 		try {
@@ -128,12 +127,12 @@ final class Dispatches
 		$isHandlersFailure = $failure?->getPrevious() instanceof HandlerFailedException;
 		// A deferred message only runs after the commit. As in a worker's own flush, it fails the last message alone.
 		$isDelayed = $failure?->getPrevious() instanceof DelayedMessageHandlingException;
-		// So does a handler's exception that would otherwise go unnoticed.
-		$failing = $isDelayed || ($isHandlersFailure && $areAllAnswered()) ? array_key_last($acknowledgements) : null;
 		foreach ($acknowledgements as $index => [$stamp, $envelope, $problem, $wasInTransaction]) {
 			// The handler's own exception does not undo the work that it has committed before.
-			$isCommitted = $failure === null || $isDelayed || ($isHandlersFailure && !$wasInTransaction);
-			if ($isCommitted && $index !== $failing) {
+			$isSpared = $isDelayed
+				? $index !== array_key_last($acknowledgements)
+				: $failure === null || ($isHandlersFailure && !$wasInTransaction);
+			if ($isSpared) {
 				$stamp->ack($envelope, $problem);
 			} else {
 				$stamp->ack($envelope->withoutAll(HandledStamp::class), $isDelayed ? $failure : $problem ?? $failure);

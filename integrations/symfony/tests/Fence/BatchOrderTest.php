@@ -116,16 +116,16 @@ final class BatchOrderTest extends FenceTestCase
 
 	#[TestWith([true])]
 	#[TestWith([false])]
-	public function testAnExceptionAfterAllAcknowledgementsFailsTheLastMessage(bool $isFenced): void
+	public function testAnExceptionAfterAllAcknowledgementsIsLoggedAndRepeatsNothing(bool $isFenced): void
 	{
 		$shop = $this->shop();
 		$shop->service(BatchHandler::class)->size = 3;
-		$shop->service(BatchHandler::class)->atEnd = static fn () => throw new DomainException();
+		$shop->service(BatchHandler::class)->atEnd = static fn () => throw new DomainException('too late');
 		$shop->queue(new BatchWork(new Work(fn () => $this->order[] = 1)), Shop::stamp('a', $isFenced));
 		$shop->queue(new BatchWork(new Work(fn () => $this->order[] = 2)), Shop::stamp('b', $isFenced));
 		$shop->queue(new Work(fn () => $this->order[] = 3), Shop::stamp('a', $isFenced));
-		$fates = $shop->consume();
-		$this->assertSame([[1, 2, 3, 2], ['handled', 'DomainException', 'handled', 'handled']], [$this->order, $fates]);
+		$this->assertSame([['handled', 'handled', 'handled'], [1, 2, 3]], [$shop->consume(), $this->order]);
+		$this->assertNotNull($shop->service('logger')->first('too late'));
 	}
 
 	#[TestWith([true])]
