@@ -28,7 +28,8 @@ final class RouteListeners
 		if (app()->runningInConsole()) {
 			// Only a test has a user before its request.
 			app()->rebinding('request', static function ($app, mixed $request): void {
-				if ($request instanceof Request && $app->resolved('auth')) {
+				// Octane also gives its original application a request, while the current one is an emptied copy.
+				if ($request instanceof Request && $app === app() && $app->resolved('auth')) {
 					BeforeLock::rememberUsers($request, RouteUsers::usersOfGuards());
 				}
 			});
