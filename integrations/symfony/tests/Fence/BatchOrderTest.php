@@ -120,12 +120,12 @@ final class BatchOrderTest extends FenceTestCase
 	{
 		$shop = $this->shop();
 		$shop->service(BatchHandler::class)->size = 3;
-		$shop->service(BatchHandler::class)->atEnd = static fn () => throw new DomainException('too late');
+		$shop->service(BatchHandler::class)->atEnd = static fn () => throw new DomainException();
 		$shop->queue(new BatchWork(new Work(fn () => $this->order[] = 1)), Shop::stamp('a', $isFenced));
 		$shop->queue(new BatchWork(new Work(fn () => $this->order[] = 2)), Shop::stamp('b', $isFenced));
 		$shop->queue(new Work(fn () => $this->order[] = 3), Shop::stamp('a', $isFenced));
 		$this->assertSame([['handled', 'handled', 'handled'], [1, 2, 3]], [$shop->consume(), $this->order]);
-		$this->assertNotNull($shop->service('logger')->first('too late'));
+		$this->assertNotNull($shop->service('logger')->first('was processed early'));
 	}
 
 	#[TestWith([true])]
