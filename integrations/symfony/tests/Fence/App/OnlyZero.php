@@ -9,7 +9,7 @@ use Doctrine\ORM\Query\Filter\SQLFilter;
 /** Hides a counter once it has changed, as a filter for archived rows would. */
 final class OnlyZero extends SQLFilter
 {
-	public function addFilterConstraint(ClassMetadata $targetEntity, string $targetTableAlias): string
+	public function addFilterConstraint(ClassMetadata $targetEntity, $targetTableAlias): string
 	{
 		return $targetEntity->hasField('n') ? "$targetTableAlias.n = {$this->getParameter('zero')}" : '';
 	}

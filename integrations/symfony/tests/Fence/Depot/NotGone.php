@@ -9,7 +9,7 @@ use Doctrine\ORM\Query\Filter\SQLFilter;
 
 final class NotGone extends SQLFilter
 {
-	public function addFilterConstraint(ClassMetadata $targetEntity, string $targetTableAlias): string
+	public function addFilterConstraint(ClassMetadata $targetEntity, $targetTableAlias): string
 	{
 		return $targetEntity->hasField('gone') ? "$targetTableAlias.gone = 0" : '';
 	}
