@@ -20,7 +20,6 @@ use RedisLock\Pdo\Table\OnceCallback;
 use RedisLock\Pdo\Table\Transactions;
 use RedisLock\Pdo\Writes\PlainOnce;
 use RedisLock\Testing\FakeClient;
-use Throwable;
 
 /** Runs work under a renewed lock, in a transaction that only commits if nobody else has taken that lock. */
 final class Fenced
@@ -210,26 +209,6 @@ final class Fenced
 	 */
 	private function advance(Lease $lease, Generator $cursor): void
 	{
-		$problems = [];
-		try {
-			$this->commit($lease, static function (FencedTransaction $transaction) use ($cursor, &$problems): void {
-				try {
-					$cursor->next();
-				} catch (Throwable $problem) {
-					if ($transaction->isRefusedCommit($problem)) {
-						throw $problem;
-					}
-					$problems[] = $transaction->hiddenConflict($problem) ?? $problem;
-				}
-			});
-		} catch (NotInTransactionException $ended) {
-			// If the generator has thrown, its error has ended the transaction.
-			$problems[] = $ended;
-		}
-		if ($problems !== []) {
-			// Its trace can refer to this list, and that cycle would keep the caller's objects alive.
-			[$first, $problems] = [$problems[0], []];
-			throw $first;
-		}
+		$this->commit($lease, static fn (FencedTransaction $in) => $in->postponeFailure($cursor->next(...)));
 	}
 }

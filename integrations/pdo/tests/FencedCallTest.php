@@ -182,6 +182,10 @@ final class FencedCallTest extends FencedCallTestCase
 	public function testAGeneratorsWritesAreFencedAndItsOwnErrorIsReported(string $driver): void
 	{
 		$this->open($driver);
+		if ($driver === 'mysql') {
+			// As in newer versions of MariaDB, the rival then makes the generator's own statement fail.
+			$this->pdo->exec('SET @unused = 0 /*M!101108 , innodb_snapshot_isolation = ON */');
+		}
 		$ends = [
 			[StaleFenceException::class, 'stale', fn () => $this->add(between: $this->takeOver(...))],
 			[NotInTransactionException::class, 'rolled back', fn () => [$this->add(), $this->pdo->exec('COMMIT')]],

@@ -49,6 +49,9 @@ final class FencedTransaction
 
 	public readonly RawConnection $raw;
 
+	/** What the running work has thrown, if its transaction should commit nevertheless. */
+	private ?Throwable $postponed = null;
+
 	/** @param Layer|null $layer begins and commits. Without one, we do */
 	public function __construct(private readonly FenceTable $table, private readonly ?Layer $layer)
 	{
@@ -77,6 +80,8 @@ final class FencedTransaction
 		$layer = $this->layer === null ? null : new LayerTransaction($this->raw, $this->layer, $afterCommit);
 		$this->withExceptions(function () use ($claims, $work, $claimsFirst, $layer): void {
 			$this->raw->route();
+			// A hook of the layer may start another call before the first has thrown.
+			[$ofOuter, $this->postponed] = [$this->postponed, null];
 			try {
 				if ($layer === null) {
 					$this->runInOwn($claims, $work, $claimsFirst);
@@ -84,15 +89,34 @@ final class FencedTransaction
 					$this->runInLayer($layer, $claims, $work, $claimsFirst);
 				}
 			} catch (Throwable $problem) {
-				throw $layer?->isChecked() ? $problem : $this->explained($problem, $claims);
+				// If the work has thrown, its error has ended the transaction.
+				$cause = $problem instanceof NotInTransactionException ? $this->postponed ?? $problem : $problem;
+				throw $layer?->isChecked() ? $problem : $this->explained($cause, $claims);
 			} finally {
+				[$postponed, $this->postponed] = [$this->postponed, $ofOuter];
 				$this->endImplicit();
+			}
+			if ($postponed !== null) {
+				throw $postponed;
 			}
 		});
 	}
 
+	/** Inside the work of run(), which then commits if it still can, and throws the step's exception afterwards. */
+	public function postponeFailure(Closure $step): void
+	{
+		try {
+			$step();
+		} catch (Throwable $problem) {
+			if ($this->isRefusedCommit($problem)) {
+				throw $problem;
+			}
+			$this->postponed = $problem;
+		}
+	}
+
 	/** Whether the exception comes from the server's refusal to let the work end its transaction. */
-	public function isRefusedCommit(Throwable $problem): bool
+	private function isRefusedCommit(Throwable $problem): bool
 	{
 		$error = self::driverError($problem);
 		return $error !== null && $this->raw->dialect->isRefusedCommit($error);
@@ -102,7 +126,7 @@ final class FencedTransaction
 	 * once() hides a deadlock that has ended the transaction, or the work might catch it and write on. The caller needs
 	 * that exception in order to retry.
 	 */
-	public function hiddenConflict(Throwable $problem): ?Throwable
+	private function hiddenConflict(Throwable $problem): ?Throwable
 	{
 		$cause = $problem instanceof NotInTransactionException ? $problem->getPrevious() : null;
 		$error = self::driverError($cause);
