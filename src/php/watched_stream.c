@@ -42,11 +42,22 @@ static int close_stream(php_stream *stream, int close_handle)
 	return 0;
 }
 
+static bool is_for_waiting(int as)
+{
+#ifdef PHP_STREAM_AS_FD_FOR_POLL
+	/* Io\Poll of PHP 8.6 asks for this, and Revolt prefers it to stream_select(). */
+	if (as == PHP_STREAM_AS_FD_FOR_POLL) {
+		return true;
+	}
+#endif
+	return as == PHP_STREAM_AS_FD_FOR_SELECT || as == PHP_STREAM_AS_SOCKETD;
+}
+
 static int cast(php_stream *stream, int as, void **result)
 {
 	const watched *self = stream->abstract;
 
-	if (as != PHP_STREAM_AS_FD_FOR_SELECT && as != PHP_STREAM_AS_SOCKETD) {
+	if (!is_for_waiting(as)) {
 		return FAILURE;
 	}
 	if (result != NULL) {

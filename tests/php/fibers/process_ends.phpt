@@ -40,6 +40,8 @@ check_process('a child that exits', 0, '/^0 4$/', '
 	$holder->release() || print("the child has released it");
 	echo "$status ", count(join_all($tasks));
 ');
+// With Io\Poll, both processes would get each other's events, which crashes PHP even without redislock.
+putenv('REVOLT_DRIVER=Revolt\EventLoop\Driver\StreamSelectDriver');
 check_process('a child whose loop goes on', 0, '/^5 0 4$/', '
 	if (pcntl_fork() === 0) {
 		echo count(join_all([waiter($client->lock("job", LEASE)), ...$tasks])), " ";
