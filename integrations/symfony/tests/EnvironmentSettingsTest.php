@@ -39,7 +39,9 @@ final class EnvironmentSettingsTest extends TestCase
 			} catch (InvalidConfigurationException $refusal) {
 				$message = $refusal->getMessage();
 			}
-			$this->assertStringContainsString("redislock.$setting cannot come from an environment variable", $message);
+			// From version 8.2 on, symfony/config refuses a variable in place of a list before we see it.
+			$ours = "redislock.$setting cannot come from an environment variable";
+			$this->assertMatchesRegularExpression("/$ours|^A dynamic value .* path \"redislock.$setting\"/", $message);
 		}
 	}
 
