@@ -62,12 +62,13 @@ final class Job implements ShouldQueue
 
 	public function handle(): void
 	{
-		if ($this->account === null) {
+		$account = $this->account;
+		if ($account === null) {
 			usleep((int) ($this->seconds * 1e6));
 		} elseif (is_fenced()) {
-			Fenced::once((string) $this->job?->uuid(), fn () => $this->withdraw($this->account));
+			Fenced::once((string) $this->job?->uuid(), fn () => $this->withdraw($account));
 		} else {
-			$this->withdraw($this->account);
+			$this->withdraw($account);
 		}
 		record($this->kind, $this->sent, $this->attempts());
 	}
