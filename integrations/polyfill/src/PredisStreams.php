@@ -29,7 +29,7 @@ final class PredisStreams
 		if ($hasAll || !interface_exists(StreamFactoryInterface::class)) {
 			return null;
 		}
-		// The class has no name, so that this file also loads without Predis 3, as it must for preloading.
+		// The class has no name, so that this file also loads without Predis 3.
 		return new class ($dsn, $connectTimeout, $readTimeout) implements StreamFactoryInterface {
 			public function __construct(
 				private readonly Dsn $dsn,
@@ -46,7 +46,7 @@ final class PredisStreams
 					? "unix://{$this->dsn->host}"
 					: ($tls === null ? 'tcp' : 'tls') . "://$host:{$this->dsn->port}";
 				$context = stream_context_create(['ssl' => $tls ?? []]);
-				$socket = @stream_socket_client($address, $code, $reason, $this->connectTimeout, context: $context);
+				$socket = stream_socket_client($address, $code, $reason, $this->connectTimeout, context: $context);
 				if ($socket === false) {
 					throw new StreamInitException((string) $reason);
 				}
