@@ -39,6 +39,7 @@ final class Commits
 	public function rolledBack(Throwable $problem): void
 	{
 		$this->error = $problem->getMessage();
+		RollbackCallback::wrapAll();
 		// Tell Laravel, which would keep the afterCommit callbacks for the next transaction.
 		$this->db->get()?->rollBack(0);
 	}
