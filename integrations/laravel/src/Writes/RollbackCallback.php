@@ -6,13 +6,15 @@ namespace RedisLock\Laravel\Writes;
 
 use Closure;
 use Illuminate\Database\DatabaseTransactionRecord;
-use Illuminate\Database\QueryException;
+use Illuminate\Database\DatabaseTransactionsManager;
 use RedisLock\Laravel\Support\DatabaseConnections;
-use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Writes\Scope;
 use ReflectionProperty;
+use Throwable;
 
 /**
- * An afterRollBack() callback whose rejected write ends only that callback. The job fails for the rejection anyway.
+ * An afterRollBack() callback. Once the fence has rejected the job, it runs at most once, and its exception is only
+ * reported, because the job fails for the rejection anyway. Until then, it behaves as it does without us.
  *
  * Laravel only forgets a transaction after all its rollback callbacks have returned. After an exception, it would run
  * them again at the next rollback, outside the fence, and the afterCommit() callbacks at the next commit.
@@ -30,31 +32,77 @@ final class RollbackCallback
 	/** Call this before Laravel learns of a rollback. It has no event for that, and no way to replace a callback. */
 	public static function wrapAll(): void
 	{
-		// Laravel 11 has no such callbacks.
-		if (!property_exists(DatabaseTransactionRecord::class, 'callbacksForRollback')) {
+		$manager = self::manager();
+		if ($manager === null) {
 			return;
 		}
-		$property = new ReflectionProperty(DatabaseTransactionRecord::class, 'callbacksForRollback');
-		$wrap = static fn (callable $one): self => $one instanceof self ? $one : new self($one(...));
-		foreach (DatabaseConnections::transactions() as $transaction) {
-			$property->setValue($transaction, array_map($wrap, $transaction->getCallbacksForRollback()));
+		foreach ($manager->getCommittedTransactions() as $transaction) {
+			self::wrap($transaction);
+		}
+		// The pending transactions lack a savepoint whose callback has thrown, although Laravel runs that one again.
+		$current = new ReflectionProperty(DatabaseTransactionsManager::class, 'currentTransaction');
+		foreach ($current->getValue($manager) as $transaction) {
+			for (; $transaction !== null; $transaction = $transaction->parent) {
+				self::wrap($transaction);
+			}
+		}
+	}
+
+	/**
+	 * Ends the transactions of a rejected job, including those that Laravel has failed to forget. Call this while the
+	 * fence still applies to their callbacks.
+	 *
+	 * @param array<string, int> $levels from before the job
+	 */
+	public static function finishAll(array $levels): void
+	{
+		self::wrapAll();
+		DatabaseConnections::rollBackTo($levels);
+		foreach (DatabaseConnections::open() as $db) {
+			if ($db->transactionLevel() === 0) {
+				rescue(static fn () => self::manager()?->rollback((string) $db->getName(), 0), report: false);
+			}
 		}
 	}
 
 	public function __invoke(): void
 	{
-		// If the callback's own transaction is rejected, Laravel starts on the outer one's callbacks again.
-		if ($this->hasBegun) {
+		// Laravel also starts on the callbacks again if one of them has a transaction that is rejected.
+		if ($this->hasBegun && self::isRejected()) {
 			return;
 		}
 		$this->hasBegun = true;
 		try {
 			($this->callback)();
-		} catch (StaleFenceException | QueryException $problem) {
-			if ($problem instanceof QueryException && !$problem->getPrevious() instanceof StaleFenceException) {
+		} catch (Throwable $problem) {
+			if (!self::isRejected()) {
 				throw $problem;
 			}
 			rescue(static fn () => report($problem), report: false);
 		}
+	}
+
+	private static function wrap(DatabaseTransactionRecord $transaction): void
+	{
+		$callbacks = $transaction->getCallbacksForRollback();
+		// New callbacks are added at the end.
+		if ($callbacks !== [] && !$callbacks[array_key_last($callbacks)] instanceof self) {
+			$wrap = static fn (callable $one): self => $one instanceof self ? $one : new self($one(...));
+			$property = new ReflectionProperty(DatabaseTransactionRecord::class, 'callbacksForRollback');
+			$property->setValue($transaction, array_map($wrap, $callbacks));
+		}
+	}
+
+	private static function isRejected(): bool
+	{
+		return array_filter(Scope::on(null), static fn (Scope $scope): bool => $scope->refusal() !== null) !== [];
+	}
+
+	/** Null on Laravel 11, which has no rollback callbacks. */
+	private static function manager(): ?DatabaseTransactionsManager
+	{
+		return property_exists(DatabaseTransactionRecord::class, 'callbacksForRollback')
+			? DatabaseConnections::transactionsManager()
+			: null;
 	}
 }
