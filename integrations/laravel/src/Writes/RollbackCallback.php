@@ -48,16 +48,25 @@ final class RollbackCallback
 		}
 	}
 
+	/** Whether Laravel knows of a transaction, which includes one whose rollback callbacks are running. */
+	public static function isAnyPending(): bool
+	{
+		return (bool) self::manager()?->getPendingTransactions()->isNotEmpty();
+	}
+
 	/**
-	 * Ends the transactions of a rejected job, including those that Laravel has failed to forget. Call this while the
-	 * fence still applies to their callbacks.
+	 * Ends the transactions of a rejected job. Call this while the fence still applies to their callbacks.
 	 *
 	 * @param array<string, int> $levels from before the job
+	 * @param bool $wasAnyPending before the job. If not, whatever Laravel has failed to forget is the job's too
 	 */
-	public static function finishAll(array $levels): void
+	public static function finishAll(array $levels, bool $wasAnyPending): void
 	{
 		self::wrapAll();
 		DatabaseConnections::rollBackTo($levels);
+		if ($wasAnyPending) {
+			return;
+		}
 		foreach (DatabaseConnections::open() as $db) {
 			if ($db->transactionLevel() === 0) {
 				rescue(static fn () => self::manager()?->rollback((string) $db->getName(), 0), report: false);
