@@ -11,6 +11,7 @@ use Illuminate\Log\Events\MessageLogged;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Event;
+use Illuminate\Support\LazyCollection;
 use InvalidArgumentException;
 use LogicException;
 use PHPUnit\Framework\Attributes\TestWith;
@@ -167,6 +168,30 @@ final class RunListTest extends RunTestCase
 			$this->assertThrows($run, InvalidArgumentException::class, $message);
 		}
 		$this->assertNull($this->store()->client()->inspect('a')['fence']);
+	}
+
+	public function testAnEndlessListIsRefusedAtItsFirstNameTooMany(): void
+	{
+		$names = function (): iterable {
+			yield from array_map(strval(...), range(1, 101));
+			$this->fail('It has read on');
+		};
+		foreach ([$names(), LazyCollection::make($names)] as $list) {
+			$this->assertThrows(static fn () => Fenced::writes($list), InvalidArgumentException::class, '1 to 100');
+		}
+		$repeated = LazyCollection::times(PHP_INT_MAX, static fn () => 'a');
+		$this->assertThrows(static fn () => Fenced::writes($repeated), InvalidArgumentException::class, 'repeated');
+		$this->assertEquals(Fenced::writes(['a']), Fenced::writes($repeated->take(1000)));
+	}
+
+	public function testAJobsRefusalShowsTheManualsMiddleware(): void
+	{
+		$this->useDatabase('sqlite');
+		$job = fn () => $this->runSynchronously($this->fail(...), [Fenced::writes(self::BOTH)]);
+		$message = rescue($job, static fn (LogicException $refusal) => $refusal->getMessage(), report: false);
+		$ids = [10, 9, 10];
+		$middleware = eval('use ' . Fenced::class . ';' . strstr($message, 'return '));
+		$this->assertEquals([Fenced::writes('account:9'), Fenced::writes('account:10')], $middleware);
 	}
 
 	public function testAJobAndATransactionAreRefused(): void

@@ -53,8 +53,10 @@ final class SkippedMiddlewareTest extends RunTestCase
 		foreach ([$other, $broken] as $middleware) {
 			$this->assertSame('ran', Bus::dispatch(self::plainJob(static fn () => 'ran', $middleware)));
 		}
-		$invalid = self::plainJob($this->fail(...), static fn () => [Fenced::writes('')]);
-		$this->assertThrows(static fn () => Bus::dispatch($invalid), InvalidArgumentException::class);
+		foreach ([[''], ['a', 'b'], [['a', '']]] as $arguments) {
+			$invalid = self::plainJob($this->fail(...), static fn () => [Fenced::writes(...$arguments)]);
+			$this->assertThrows(static fn () => Bus::dispatch($invalid), InvalidArgumentException::class);
+		}
 	}
 
 	public function testItsMiddlewareMethodMayDispatchAnotherJob(): void
