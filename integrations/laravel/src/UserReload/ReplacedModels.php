@@ -24,6 +24,10 @@ use Symfony\Component\HttpKernel\Exception\ConflictHttpException;
  */
 final class ReplacedModels
 {
+	/** A rate limiter cannot move under the lock. Laravel's once() keeps a result outside its object. */
+	private const IF_REMEMBERED = '. If the model only remembers a result, for example for a rate limiter, let it use '
+		. "Laravel's once() helper instead of a property or an attribute";
+
 	/** @var array<int, array<mixed>> by object ID: the relations that each model had before the reload */
 	private array $relations = [];
 
@@ -143,7 +147,7 @@ final class ReplacedModels
 				foreach ($twins as $twin) {
 					$lost = self::lostValue($twin, $model) ?? $this->before->unstoredColumn($twin, $model);
 					if ($lost !== null) {
-						$this->refuse($name, 'its value "' . Str::afterLast("$lost", "\0") . '"');
+						$this->refuse($name, 'its value "' . Str::afterLast("$lost", "\0") . '"', self::IF_REMEMBERED);
 					}
 				}
 				foreach ($twins as $twin) {
@@ -241,11 +245,11 @@ final class ReplacedModels
 		return [$new->getHidden(), $new->getVisible()] !== $before;
 	}
 
-	private function refuse(string $name, string $what): never
+	private function refuse(string $name, string $what, string $furtherRemedy = ''): never
 	{
 		$cause = new LogicException("The relation \"$name\" was loaded before the lock of $this->label, and would lose "
 			. "$what under the lock. Load and change it in middleware that runs after the bindings, or let earlier "
-			. 'code read it from the copy that $user->withoutRelations() returns');
+			. 'code read it from the copy that $user->withoutRelations() returns' . $furtherRemedy);
 		report($cause);
 		throw new ConflictHttpException('The request cannot be processed under its lock.', $cause);
 	}
