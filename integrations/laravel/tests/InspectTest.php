@@ -84,6 +84,14 @@ final class InspectTest extends ContendedQueueTestCase
 		}
 	}
 
+	public function testACommandThatFindsNoLockNamesThePrefixThatItHasLookedUnder(): void
+	{
+		$this->store()->setPrefix("$this->id:<info>");
+		$this->assertStringStartsWith("free\nlooked under the prefix \"app:$this->id:<info>\"", $this->inspect('a'));
+		$this->assertSame(1, Artisan::call('redislock:release', ['name' => 'a', 'token' => 'other']));
+		$this->assertStringContainsString("looked under the prefix \"app:$this->id:<info>\"", Artisan::output());
+	}
+
 	private function parked(string $name): int
 	{
 		return json_decode($this->inspect($name, '--json'))->parked;
