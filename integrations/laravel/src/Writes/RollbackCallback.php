@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Writes;
 
 use Closure;
+use Illuminate\Database\Connection;
 use Illuminate\Database\DatabaseTransactionRecord;
 use Illuminate\Database\DatabaseTransactionsManager;
 use RedisLock\Laravel\Support\DatabaseConnections;
@@ -14,7 +15,8 @@ use Throwable;
 
 /**
  * An afterRollBack() callback. Once the fence has rejected the job, it runs at most once, and its exception is only
- * reported, because the job fails for the rejection anyway. Until then, it behaves as it does without us.
+ * reported, because the job fails for the rejection anyway. Until then, it behaves as it does without us, unless a
+ * once() that fails has asked for its exception.
  *
  * Laravel only forgets a transaction after all its rollback callbacks have returned. After an exception, it would run
  * them again at the next rollback, outside the fence, and the afterCommit() callbacks at the next commit.
@@ -25,6 +27,9 @@ final class RollbackCallback
 {
 	private bool $hasBegun = false;
 
+	/** @var (Closure(Throwable): void)|null gets the callback's exception instead of Laravel */
+	private ?Closure $onFailure = null;
+
 	private function __construct(private readonly Closure $callback)
 	{
 	}
@@ -32,18 +37,26 @@ final class RollbackCallback
 	/** Call this before Laravel learns of a rollback. It has no event for that, and no way to replace a callback. */
 	public static function wrapAll(): void
 	{
-		$manager = self::manager();
-		if ($manager === null) {
-			return;
-		}
-		foreach ($manager->getCommittedTransactions() as $transaction) {
+		foreach (self::transactions() as $transaction) {
 			self::wrap($transaction);
 		}
-		// The pending transactions lack a savepoint whose callback has thrown, although Laravel runs that one again.
-		$current = new ReflectionProperty(DatabaseTransactionsManager::class, 'currentTransaction');
-		foreach ($current->getValue($manager) as $transaction) {
-			for (; $transaction !== null; $transaction = $transaction->parent) {
-				self::wrap($transaction);
+	}
+
+	/**
+	 * Call this before the rollback of the transactions above that level. Laravel can then finish it, and repeats none
+	 * of their callbacks.
+	 *
+	 * @param Closure(Throwable): void $onFailure
+	 */
+	public static function catchAbove(Connection $db, int $level, Closure $onFailure): void
+	{
+		$isAbove = static fn (DatabaseTransactionRecord $one): bool =>
+			$one->connection === $db->getName() && $one->level > $level;
+		$open = array_filter(self::openTransactions(), $isAbove);
+		foreach (self::transactions() as $transaction) {
+			// A committed savepoint only counts inside one of those, because an earlier one is the caller's.
+			foreach (self::isWithin($transaction, $open) ? self::wrap($transaction) : [] as $callback) {
+				$callback->onFailure = $onFailure;
 			}
 		}
 	}
@@ -84,22 +97,62 @@ final class RollbackCallback
 		try {
 			($this->callback)();
 		} catch (Throwable $problem) {
-			if (!self::isRejected()) {
+			if (self::isRejected()) {
+				rescue(static fn () => report($problem), report: false);
+			} elseif ($this->onFailure !== null) {
+				($this->onFailure)($problem);
+			} else {
 				throw $problem;
 			}
-			rescue(static fn () => report($problem), report: false);
 		}
 	}
 
-	private static function wrap(DatabaseTransactionRecord $transaction): void
+	/** @return array<self> */
+	private static function wrap(DatabaseTransactionRecord $transaction): array
 	{
 		$callbacks = $transaction->getCallbacksForRollback();
 		// New callbacks are added at the end.
 		if ($callbacks !== [] && !$callbacks[array_key_last($callbacks)] instanceof self) {
 			$wrap = static fn (callable $one): self => $one instanceof self ? $one : new self($one(...));
+			$callbacks = array_map($wrap, $callbacks);
 			$property = new ReflectionProperty(DatabaseTransactionRecord::class, 'callbacksForRollback');
-			$property->setValue($transaction, array_map($wrap, $callbacks));
+			$property->setValue($transaction, $callbacks);
 		}
+		return $callbacks;
+	}
+
+	/** @param array<DatabaseTransactionRecord> $outer */
+	private static function isWithin(?DatabaseTransactionRecord $transaction, array $outer): bool
+	{
+		return $transaction !== null
+			&& (in_array($transaction, $outer, true) || self::isWithin($transaction->parent, $outer));
+	}
+
+	/** @return list<DatabaseTransactionRecord> */
+	private static function transactions(): array
+	{
+		return [...self::manager()?->getCommittedTransactions()->values() ?? [], ...self::openTransactions()];
+	}
+
+	/**
+	 * The pending transactions lack a savepoint whose callback has thrown, although Laravel runs that one again.
+	 *
+	 * @return list<DatabaseTransactionRecord>
+	 */
+	private static function openTransactions(): array
+	{
+		$manager = self::manager();
+		if ($manager === null) {
+			return [];
+		}
+		$open = [];
+		$current = new ReflectionProperty(DatabaseTransactionsManager::class, 'currentTransaction');
+		foreach ($current->getValue($manager) as $transaction) {
+			for (; $transaction !== null; $transaction = $transaction->parent) {
+				$open[] = $transaction;
+			}
+		}
+		return $open;
 	}
 
 	private static function isRejected(): bool
