@@ -44,6 +44,8 @@ final class TenancyTest extends PackageTestCase
 		$this->queue($tenant, $other, static fn (Customer $tenant) => $tenant->update(['domain' => 'a.test']));
 		$this->assertTrue($this->resultOfNextJob());
 		$stored = json_decode($this->column('SELECT data FROM tenants')[0], true);
+		// The package copies the timestamps there at every update.
+		unset($stored['created_at'], $stored['updated_at']);
 		$this->assertEquals(['plan' => 'pro', 'customer' => 'c7', 'domain' => 'a.test'], $stored);
 	}
 
