@@ -68,7 +68,9 @@ final class OnceRollbackCallbackTest extends RunTestCase
 		$this->assertSame(['refunded', 'no mail', 'no log', 'cleaned up', 'the caller'], $this->ran);
 	}
 
-	public function testAFailedCommitRepeatsNoCallbackLater(): void
+	#[TestWith([false])]
+	#[TestWith([true])]
+	public function testAFailedCommitRepeatsNoCallbackLater(bool $isFenced): void
 	{
 		$this->useDatabase('pgsql');
 		DB::statement('CREATE TABLE seats (n INT UNIQUE DEFERRABLE INITIALLY DEFERRED)');
@@ -78,7 +80,9 @@ final class OnceRollbackCallbackTest extends RunTestCase
 			DB::insert('INSERT INTO seats VALUES (1), (1)');
 		};
 		$reports = $this->collectReports();
-		$this->assertThrows(static fn () => Once::run('a', $book), PDOException::class, 'duplicate');
+		$once = static fn () => Once::run('a', $book);
+		$call = $isFenced ? static fn () => self::fenced($once) : $once;
+		$this->assertThrows($call, PDOException::class, 'duplicate');
 		$this->rollBackOtherWork();
 		$this->assertSame(['refunded', 'no mail'], $this->ran);
 		$this->assertCount(1, $reports);
@@ -107,7 +111,8 @@ final class OnceRollbackCallbackTest extends RunTestCase
 	{
 		return function () use ($name, $throws): void {
 			$this->ran[] = $name;
-			throw_if($throws, new RuntimeException($name));
+			// Laravel itself repeats a callback of the caller that has thrown, when the test disconnects.
+			throw_if($throws && array_count_values($this->ran)[$name] === 1, new RuntimeException($name));
 		};
 	}
 }

@@ -43,17 +43,22 @@ final class RollbackCallback
 	}
 
 	/**
-	 * Call this before the rollback of the transactions above that level. Laravel can then finish it, and repeats none
-	 * of their callbacks.
+	 * Call this before the transactions above that level may be rolled back. Laravel can then finish that rollback, and
+	 * repeats none of their callbacks.
 	 *
 	 * @param Closure(Throwable): void $onFailure
 	 */
 	public static function catchAbove(Connection $db, int $level, Closure $onFailure): void
 	{
+		$hasCallbacks = static fn (DatabaseTransactionRecord $one): bool => $one->getCallbacksForRollback() !== [];
+		$transactions = array_filter(self::transactions(), $hasCallbacks);
+		if ($transactions === []) {
+			return;
+		}
 		$isAbove = static fn (DatabaseTransactionRecord $one): bool =>
 			$one->connection === $db->getName() && $one->level > $level;
 		$open = array_filter(self::openTransactions(), $isAbove);
-		foreach (self::transactions() as $transaction) {
+		foreach ($transactions as $transaction) {
 			// A committed savepoint only counts inside one of those, because an earlier one is the caller's.
 			foreach (self::isWithin($transaction, $open) ? self::wrap($transaction) : [] as $callback) {
 				$callback->onFailure = $onFailure;
@@ -131,7 +136,7 @@ final class RollbackCallback
 	/** @return list<DatabaseTransactionRecord> */
 	private static function transactions(): array
 	{
-		return [...self::manager()?->getCommittedTransactions()->values() ?? [], ...self::openTransactions()];
+		return [...self::manager()?->getCommittedTransactions()->all() ?? [], ...self::openTransactions()];
 	}
 
 	/**
