@@ -33,11 +33,14 @@ final class DeferredMessages
 
 	private int $running = 0;
 
-	/** @var list<AnnouncedWork> until the outermost callback ends, as are the next two */
+	/** @var list<AnnouncedWork> until the outermost callback ends, as are the next three */
 	private array $all = [];
 
-	/** @var array<int, AnnouncedWork> those that await a flush or the first write */
-	private array $unwritten = [];
+	/** @var array<int, list<AnnouncedWork>> those that await a flush, by unit of work */
+	private array $unflushed = [];
+
+	/** @var list<AnnouncedWork> those that await the first write, and no flush */
+	private array $idle = [];
 
 	/** @var array<int, int> how many entities were searched since the last flush, by unit of work */
 	private array $searched = [];
@@ -69,7 +72,10 @@ final class DeferredMessages
 			return $problem;
 		} finally {
 			if (--$this->running === 0) {
-				$this->all = $this->unwritten = $this->searched = [];
+				$this->all = [];
+				$this->unflushed = [];
+				$this->idle = [];
+				$this->searched = [];
 			}
 		}
 	}
@@ -86,8 +92,10 @@ final class DeferredMessages
 		$name = $this->databases->names[0];
 		$claims = Scope::claimsOn($name);
 		$work->idleClaims = array_filter(array_column($claims, 'hasWritten')) === [] ? $claims : null;
+		if ($work->flushes === [] && $work->idleClaims !== null) {
+			$this->idle[] = $work;
+		}
 		if ($work->flushes !== [] || $work->idleClaims !== null) {
-			$this->unwritten[] = $work;
 			$this->listenersOf($name)->add(self::class, $this->afterTransaction(...));
 		}
 		return ClosureMiddleware::stack(static fn (Envelope $due): Envelope =>
@@ -107,26 +115,23 @@ final class DeferredMessages
 	{
 		$id = spl_object_id($event->getObjectManager()->getUnitOfWork());
 		unset($this->searched[$id]);
-		foreach ($this->unwritten as $index => $work) {
-			if (isset($work->flushes[$id])) {
-				unset($work->flushes[$id]);
-				$work->idleClaims = null;
-				$this->awaitCommits($work);
-			}
-			if ($work->flushes === [] && $work->idleClaims === null) {
-				unset($this->unwritten[$index]);
-			}
+		foreach ($this->unflushed[$id] ?? [] as $work) {
+			unset($work->flushes[$id]);
+			$work->idleClaims = null;
+			$this->awaitCommits($work);
 		}
+		unset($this->unflushed[$id]);
 	}
 
 	private function afterTransaction(bool $isCommitted): void
 	{
-		foreach ($this->unwritten as $index => $work) {
-			$work->isLost = $work->isLost || !$isCommitted;
-			if ($work->isLost || $work->flushes === []) {
-				unset($this->unwritten[$index]);
+		if (!$isCommitted) {
+			foreach (array_merge($this->idle, ...$this->unflushed) as $work) {
+				$work->isLost = true;
 			}
+			$this->unflushed = [];
 		}
+		$this->idle = [];
 	}
 
 	private function awaitCommits(AnnouncedWork $work): void
@@ -152,6 +157,7 @@ final class DeferredMessages
 			$searched = $this->searched[$id] ?? 0;
 			if ($searched >= self::SEARCH_LIMIT || Unflushed::in([$manager]) !== []) {
 				$work->flushes[$id] = $manager;
+				$this->unflushed[$id][] = $work;
 				$this->searched[$id] = self::SEARCH_LIMIT;
 			} else {
 				$this->searched[$id] = $searched + $manager->getUnitOfWork()->size();

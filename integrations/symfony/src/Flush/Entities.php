@@ -7,7 +7,9 @@ namespace RedisLock\Symfony\Flush;
 use Doctrine\Common\Collections\ArrayCollection;
 use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\PersistentCollection;
+use RedisLock\Symfony\Reload\TouchedEntities;
 use RedisLock\Symfony\Reload\Unflushed;
+use WeakMap;
 
 /**
  * Questions about the values that a form or the validator has been given.
@@ -93,7 +95,50 @@ final class Entities
 	/** This compares every loaded entity. */
 	public static function isAnyChanged(EntityManagerInterface $manager): bool
 	{
-		return $manager->getUnitOfWork()->hasPendingInsertions()
-			|| Unflushed::changesOfApplication([$manager], ifPersisted: true) !== [];
+		return Unflushed::isAnyScheduled($manager) || self::findChanged($manager) !== null;
+	}
+
+	/** Returns the first loaded entity that the application has changed. This compares all of them. */
+	public static function findChanged(EntityManagerInterface $manager): ?object
+	{
+		foreach (TouchedEntities::in($manager) as $entity) {
+			if (self::isChanged($manager, $entity)) {
+				return $entity;
+			}
+		}
+		return null;
+	}
+
+	/** @return array<int, object> those of the identity map, and the new ones */
+	public static function byObjectId(EntityManagerInterface $manager): array
+	{
+		$unit = $manager->getUnitOfWork();
+		$entities = $unit->getScheduledEntityInsertions();
+		foreach ($unit->getIdentityMap() as $ofClass) {
+			$entities += array_combine(array_map(spl_object_id(...), $ofClass), $ofClass);
+		}
+		return $entities;
+	}
+
+	/**
+	 * Searches the smaller of the two, because an import may keep thousands of entities that it has not persisted, or
+	 * has cleared from the manager.
+	 *
+	 * @template T
+	 * @param WeakMap<object, T> $entities
+	 * @return list<object> those that the manager holds
+	 */
+	public static function heldBy(EntityManagerInterface $manager, WeakMap $entities): array
+	{
+		$unit = $manager->getUnitOfWork();
+		$candidates = [];
+		if (count($entities) > $unit->size() + count($unit->getScheduledEntityInsertions())) {
+			$candidates = array_filter(self::byObjectId($manager), $entities->offsetExists(...));
+		} else {
+			foreach ($entities as $entity => $_) {
+				$candidates[] = $entity;
+			}
+		}
+		return array_values(array_filter($candidates, $manager->contains(...)));
 	}
 }
