@@ -84,6 +84,7 @@ final class OnceFailureTest extends WebhookTestCase
 				$this->db->executeStatement('UPDATE wallets SET cents = 0 WHERE id = 2');
 			}
 		};
+		$session = $this->session($driver);
 		$problems = [];
 		$this->app->service('event_dispatcher')->addListener(
 			WorkerMessageFailedEvent::class,
@@ -96,6 +97,39 @@ final class OnceFailureTest extends WebhookTestCase
 		$this->assertSame(0, proc_close($rival));
 		$this->assertSame([[DeadlockException::class], 'handled'], [$problems, $fates[1]]);
 		$this->assertSame([[1000], 750, false], [$this->receipts(), $this->cents(), $this->db->isTransactionActive()]);
+		$this->assertSame($session, $this->session($driver), 'a new session would lack its tenant');
+	}
+
+	#[TestWith([false])]
+	#[TestWith([true])]
+	public function testADeadlockOfTheFlushKeepsTheSessionOnMysql(bool $isInTransaction): void
+	{
+		$this->start('web', 'mysql');
+		$this->db->setNestTransactionsWithSavepoints(true);
+		$session = $this->session('mysql');
+		if ($isInTransaction) {
+			$this->db->beginTransaction();
+		}
+		$this->failureOf(function () use (&$rival): void {
+			$this->service()->run('id', function () use (&$rival): void {
+				$this->charge();
+				$this->entities->flush();
+				$rival = $this->startRival('mysql');
+				$this->entities->find(Wallet::class, 2)->cents = 0;
+			});
+		});
+		$this->assertSame(0, proc_close($rival));
+		$this->assertSame([$session, false], [$this->session('mysql'), $this->db->isTransactionActive()]);
+		$this->app->service('doctrine')->resetManager();
+		$this->assertSame([true, 750], [$this->service()->run('id', $this->charge(...)), $this->cents()]);
+	}
+
+	public function testAFailedCallbackKeepsTheSessionForTheNextMessage(): void
+	{
+		$this->start('bus', 'pgsql');
+		$session = $this->session('pgsql');
+		$fates = $this->consume($this->chargeAndFailOnce(fn ($callback) => $this->lock()->once('id', $callback)));
+		$this->assertSame([['DomainException', 'handled'], $session], [$fates, $this->session('pgsql')]);
 	}
 
 	#[TestWith(['default'])]
@@ -192,6 +226,11 @@ final class OnceFailureTest extends WebhookTestCase
 			$this->entities->persist(new Receipt($this->entities->find(Wallet::class, 1)->cents));
 			$this->entities->flush();
 		}, 1);
+	}
+
+	private function session(string $driver): int
+	{
+		return $this->db->fetchOne($driver === 'pgsql' ? 'SELECT pg_backend_pid()' : 'SELECT CONNECTION_ID()');
 	}
 
 	private function receipts(): array
