@@ -17,17 +17,24 @@ use RuntimeException;
 use stdClass;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Component\Config\Loader\LoaderInterface;
+use Symfony\Component\EventDispatcher\EventDispatcher;
 use Symfony\Component\HttpKernel\Kernel;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\EventListener\StopWorkerOnFailureLimitListener;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
 use Symfony\Component\Messenger\Handler\Acknowledger;
 use Symfony\Component\Messenger\Handler\BatchHandlerInterface;
 use Symfony\Component\Messenger\Handler\BatchHandlerTrait;
 use Symfony\Component\Messenger\Handler\HandlerDescriptor;
 use Symfony\Component\Messenger\Handler\HandlersLocatorInterface;
+use Symfony\Component\Messenger\MessageBus;
+use Symfony\Component\Messenger\MessageBusInterface;
+use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
+use Symfony\Component\Messenger\Transport\InMemory\InMemoryTransport;
+use Symfony\Component\Messenger\Worker;
 
 /** Which handlers get the MessageLock. */
 final class HandlerArgumentsTest extends TestCase
@@ -130,6 +137,63 @@ final class HandlerArgumentsTest extends TestCase
 			$this->assertStringStartsWith('Too few arguments', $messages['Closure@3']);
 			$this->assertCount(1, $failure->getEnvelope()->all(HandledStamp::class));
 		}
+	}
+
+	/** Messenger dispatches these events since 8.2. */
+	public function testMixedHandlersCauseTheEventsThatTheyCauseWithoutALock(): void
+	{
+		ListedHandlers::$handlers = [fn ($message, string $text = '') => 1, self::takers()[1]];
+		$seen = [];
+		foreach (['Starting', 'Success'] as $kind) {
+			$note = static function () use ($kind, &$seen): void {
+				$seen[] = $kind;
+			};
+			self::$kernel->getContainer()->get('event_dispatcher')
+				->addListener("Symfony\\Component\\Messenger\\Event\\Handler{$kind}Event", $note);
+		}
+		self::$kernel->getContainer()->get('bus')->dispatch(new stdClass());
+		$withoutLock = array_splice($seen, 0);
+		$this->assertSame([1, 'lock'], self::dispatch(ListedHandlers::$handlers));
+		$this->assertSame($withoutLock, $seen);
+	}
+
+	/** Since 8.2, Messenger flushes a full batch after the dispatch, so that a failure repeats no other message. */
+	public function testAFailedMessageRepeatsNoMoreOfItsBatchThanWithoutTheBundle(): void
+	{
+		$batch = new class () implements BatchHandlerInterface {
+			use BatchHandlerTrait;
+
+			public function __invoke(object $message, ?Acknowledger $ack = null): mixed
+			{
+				return $this->handle($message, $ack);
+			}
+
+			private function process(array $jobs): void
+			{
+				foreach ($jobs as [$message, $ack]) {
+					if ($message->number === 10) {
+						$ack->nack(new RuntimeException());
+					} else {
+						$ack->ack();
+					}
+				}
+			}
+		};
+		ListedHandlers::$handlers = [$batch];
+		$outcome = static function (MessageBusInterface $bus, bool $isLocked): array {
+			$queue = new InMemoryTransport();
+			foreach (range(1, 10) as $number) {
+				$stamps = $isLocked ? [new LockStamp("batch:$number")] : [];
+				$queue->send(new Envelope((object) ['number' => $number], $stamps));
+			}
+			$events = new EventDispatcher();
+			$events->addSubscriber(new StopWorkerOnFailureLimitListener(1));
+			(new Worker(['async' => $queue], $bus, $events))->run();
+			return [count($queue->getAcknowledged()), count($queue->getRejected())];
+		};
+		$control = $outcome(new MessageBus([new HandleMessageMiddleware(new ListedHandlers())]), false);
+		$bus = self::$kernel->getContainer()->get('bus');
+		$this->assertSame([$control, $control], [$outcome($bus, false), $outcome($bus, true)]);
 	}
 
 	public function testBatchHandlers(): void
