@@ -38,6 +38,9 @@ final class ParkingSerializer implements SerializerInterface
 	public function encode(Envelope $envelope): array
 	{
 		$parked = $envelope->last(ParkedStamp::class);
+		if ($parked === null && $envelope->last(WokenStamp::class) === null) {
+			return $this->inner->encode($envelope);
+		}
 		$encoded = $this->inner->encode($envelope->withoutAll(ParkedStamp::class)->withoutAll(WokenStamp::class));
 		if ($parked !== null) {
 			$encoded['headers'][self::HEADER] = $parked->isPending ? self::PENDING : self::tag($parked->lock);
