@@ -10,6 +10,7 @@ use Closure;
 use Generator;
 use RedisLock\Client;
 use RedisLock\Pdo\Fenced;
+use RedisLock\Pdo\Tests\Manual\Account;
 use RedisLock\Pdo\Tests\Support\Db;
 use RedisLock\Pdo\Tests\Support\Server;
 use RuntimeException;
@@ -64,8 +65,8 @@ final class Counter
 	private function count(string $kind, Closure $work, int $times): int
 	{
 		$before = $this->total();
-		$db = Db::open($kind, $this->relayed, mayPersist: false);
-		$work($db, Fenced::on($db->connection, $this->client), $times);
+		$db = Db::open($kind === 'orm' ? 'dbal' : $kind, $this->relayed, mayPersist: false);
+		$work($db, Fenced::on($kind === 'orm' ? $db->newEntityManager() : $db->connection, $this->client), $times);
 		unset($db);
 		return $this->total() - $before;
 	}
@@ -106,6 +107,21 @@ function repeated(Closure $call): Closure
 	};
 }
 
+/** Returns the median ratio of their times. */
+function ratio(Closure $ours, Closure $peer, int $rounds): float
+{
+	$ratios = [];
+	foreach (numbers($rounds) as $_) {
+		$start = hrtime(true);
+		$peer();
+		$middle = hrtime(true);
+		$ours();
+		$ratios[] = (hrtime(true) - $middle) / ($middle - $start);
+	}
+	sort($ratios);
+	return $ratios[intdiv($rounds, 2)];
+}
+
 [, $folder, $redis] = $_SERVER['argv'];
 $client = new Client($redis);
 $alone = repeated(static fn (Db $db) => $db->add());
@@ -124,7 +140,8 @@ $ofPdo = [];
 $isTooMany = false;
 
 echo "| our round trips | run() | with once() | between other queries |\n|---|---|---|---|\n";
-foreach (Db::onServers() as $name => [$kind, $driver]) {
+$managers = ['orm on pgsql' => ['orm', 'pgsql'], 'orm on mysql' => ['orm', 'mysql']];
+foreach (Db::onServers() + $managers as $name => [$kind, $driver]) {
 	$own = $counters[$driver]->each($kind, $alone);
 	$ours = [];
 	foreach ($shapes as [$work, $callbacks]) {
@@ -162,4 +179,34 @@ foreach ($counters as $driver => $counter) {
 		vprintf("| %s, %d items | %g | %g | %.1f × | %d KB |\n", $row);
 	}
 }
+
+echo "\n| time beside wrapInTransaction(), on pgsql | run() | with once(), beside two nested | each(), generator |\n";
+echo "|---|---|---|---|\n";
+$lastId = 0;
+$nextId = static function () use (&$lastId): int {
+	return ++$lastId;
+};
+foreach ([10 => 51, 10_000 => 7] as $size => $rounds) {
+	$manager = Db::entityManager(Server::fresh('pgsql')->dsn);
+	$manager->getConnection()->executeStatement("INSERT INTO writes SELECT generate_series(3, $size), 0");
+	$account = $manager->getRepository(Account::class)->findAll()[0];
+	$credit = static fn (): int => $account->cents++;
+	$fenced = Fenced::on($manager, $client);
+	$bare = static fn () => $manager->wrapInTransaction($credit);
+	$withOnce = static fn () => $fenced->run('a', static fn () => $fenced->once(['fee', $nextId()], $credit));
+	$import = static fn () => $fenced->each('a', numbers(3), $credit);
+	vprintf("| %d entities | %.2f × | %.2f × | %.2f × |\n", [
+		$size,
+		ratio(static fn () => $fenced->run('a', $credit), $bare, $rounds),
+		ratio($withOnce, static fn () => $manager->wrapInTransaction($bare), $rounds),
+		ratio($import, static fn () => [$bare(), $bare(), $bare()], $rounds),
+	]);
+}
+
+$db = Db::open('pdo', Server::fresh('pgsql')->dsn);
+$fenced = Fenced::on($db->connection, $client);
+$asList = static fn () => $fenced->once(['fee', '2027-01', $nextId()], time(...));
+$asString = static fn () => $fenced->once("fee:2027-01:{$nextId()}", time(...));
+$ofList = $fenced->run('a', static fn () => ratio($asList, $asString, 201));
+printf("\nonce() takes %.2f times as long with a list as with a string.\n", $ofList);
 exit((int) $isTooMany);
