@@ -74,6 +74,19 @@ final class Application
 		};
 	}
 
+	public function deliverWithoutLock(Program $program): void
+	{
+		$job = new Envelope(new Job($program->steps), [new BusNameStamp($program->bus)]);
+		$dispatch = fn () => $this->get('buses')->dispatch($job);
+		match ($program->start) {
+			'controller' => $this->request(fn () => $this->steps->perform($program->steps)),
+			'synchronous' => $this->request($dispatch),
+			'inTransaction' => $this->request(fn () => $this->steps->entities->wrapInTransaction($dispatch)),
+			'queued' => $this->queue($job),
+			'scheduled' => $this->schedule($job),
+		};
+	}
+
 	public function consume(string $name, ?ReceiverInterface $transport = null): void
 	{
 		$transports = [$name => $transport ?? $this->get($name)];

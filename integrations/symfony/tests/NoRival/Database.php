@@ -30,8 +30,9 @@ final class Database
 	/** @var array<string, mixed> Doctrine's settings */
 	public readonly array $connection;
 
+	public readonly PDO $pdo;
+
 	private readonly string $dsn;
-	private readonly PDO $pdo;
 
 	public function __construct(public readonly string $driver)
 	{
@@ -74,11 +75,14 @@ final class Database
 		$this->pdo->commit();
 	}
 
-	/** @return array<string, list<string>> */
-	public function dump(): array
+	/**
+	 * @param array<string, string> $further other tables, each with the columns to compare
+	 * @return array<string, list<string>>
+	 */
+	public function dump(array $further = []): array
 	{
 		$tables = [];
-		foreach (self::TABLES as $table => $columns) {
+		foreach (self::TABLES + $further as $table => $columns) {
 			// Some versions of Messenger only mark a handled message on MySQL.
 			$where = $table === 'messenger_messages' ? 'WHERE delivered_at IS NULL' : '';
 			$rows = $this->pdo->query("SELECT $columns FROM $table $where")->fetchAll(PDO::FETCH_ASSOC);

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\NoRival;
 
+use Closure;
 use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
 use Psr\Log\NullLogger;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
@@ -13,21 +14,26 @@ use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
 use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigurator;
 use Symfony\Component\HttpKernel\Kernel as BaseKernel;
 
-/** An application in production, with the bundle's default settings or without the bundle. */
+/** An application with the bundle's default settings or without the bundle. */
 final class Kernel extends BaseKernel
 {
 	use MicroKernelTrait;
 
 	private readonly string $folder;
 
-	/** @param array<string, mixed> $connection Doctrine's settings */
+	/**
+	 * @param array<string, mixed> $connection Doctrine's settings
+	 * @param (Closure(ContainerConfigurator): void)|null $extend adds settings and services
+	 */
 	public function __construct(
 		private readonly bool $hasBundle,
 		private readonly array $connection,
 		private readonly string $socket,
+		string $environment = 'prod',
+		private readonly ?Closure $extend = null,
 	) {
 		$this->folder = Folder::make('no-rival');
-		parent::__construct(uniqid('prod'), false);
+		parent::__construct($environment, $environment !== 'prod');
 	}
 
 	public function registerBundles(): iterable
@@ -41,6 +47,12 @@ final class Kernel extends BaseKernel
 	public function getProjectDir(): string
 	{
 		return $this->folder;
+	}
+
+	/** One process boots several of these kernels in the same environment. */
+	protected function getContainerClass(): string
+	{
+		return 'NoRival' . md5($this->folder);
 	}
 
 	private function configureContainer(ContainerConfigurator $container): void
@@ -85,5 +97,6 @@ final class Kernel extends BaseKernel
 		foreach (['jobs', 'later'] as $name) {
 			$services->alias($name, "messenger.transport.$name")->public();
 		}
+		$this->extend?->__invoke($container);
 	}
 }

@@ -6,6 +6,8 @@ namespace RedisLock\Symfony\Tests\NoRival;
 
 use Random\Engine\Mt19937;
 use Random\Randomizer;
+use RedisLock\Symfony\Tests\NoRival\NoLock\FormSteps;
+use RedisLock\Symfony\Tests\NoRival\NoLock\MessageSteps;
 use Stringable;
 
 /** A random program of everyday steps, which depends only on its seed. */
@@ -28,12 +30,17 @@ final class Program implements Stringable
 
 	private const BLOCKS = ['transaction', 'transaction', 'once', 'once', 'once', 'run', 'dispatch', 'attempt'];
 
+	private const WITH_LOCK = ['sendLocked', 'decline', 'once', 'run', 'dispatch'];
+
+	private const STARTS_WITHOUT_LOCK = ['controller', 'synchronous', 'inTransaction', 'queued', 'scheduled'];
+
 	public readonly string $start;
 
 	/** "plain", or "transactional" for a bus with doctrine_transaction. */
 	public readonly string $bus;
 
-	public readonly string $lock;
+	/** Null: the program takes no lock at all. */
+	public readonly ?string $lock;
 
 	/** @var list<Step> what the caller does before the lock */
 	public readonly array $before;
@@ -51,11 +58,34 @@ final class Program implements Stringable
 
 	private int $size = 0;
 
-	public function __construct(public readonly int $seed)
+	/** @var list<string> */
+	private array $blocks = self::BLOCKS;
+
+	public function __construct(public readonly int $seed, bool $takesLock = true)
 	{
 		$this->random = new Randomizer(new Mt19937($seed));
-		$this->start = self::STARTS[$seed % count(self::STARTS)];
+		$starts = $takesLock ? self::STARTS : self::STARTS_WITHOUT_LOCK;
+		$this->start = $starts[$seed % count($starts)];
 		$this->bus = $this->pick(['plain', 'transactional']);
+		if ($takesLock) {
+			$this->generate();
+		} else {
+			$this->generateWithoutLock();
+		}
+	}
+
+	public function __toString(): string
+	{
+		$steps = implode(' ', $this->steps);
+		if ($this->lock === null) {
+			return "seed $this->seed, $this->start, $this->bus bus: $steps";
+		}
+		return "seed $this->seed, $this->start, $this->bus bus, moment $this->moment: " . implode(' ', $this->before)
+			. " lock($this->lock) { $steps }";
+	}
+
+	private function generate(): void
+	{
 		$this->lock = $this->pick(['account:1', 'invoice:1', 'billing']);
 		$hasCaller = !in_array($this->start, ['queued', 'scheduled'], true);
 		$this->before = $this->sequence(self::BEFORE_LOCK, $hasCaller ? $this->random->getInt(0, 3) : 0, 0);
@@ -66,10 +96,13 @@ final class Program implements Stringable
 		$this->isNeighborSlow = $this->pick([true, false]);
 	}
 
-	public function __toString(): string
+	private function generateWithoutLock(): void
 	{
-		return "seed $this->seed, $this->start, $this->bus bus, moment $this->moment: " . implode(' ', $this->before)
-			. " lock($this->lock) { " . implode(' ', $this->steps) . ' }';
+		$this->lock = null;
+		$this->blocks = [...array_diff(self::BLOCKS, self::WITH_LOCK), ...MessageSteps::BLOCKS];
+		$everyday = array_unique(array_diff(self::SIMPLE, self::WITH_LOCK));
+		$hooked = [...FormSteps::NAMES, ...MessageSteps::NAMES];
+		$this->steps = $this->sequence([...$everyday, ...$hooked, ...$hooked], $this->random->getInt(3, 6), 2);
 	}
 
 	/**
@@ -82,7 +115,8 @@ final class Program implements Stringable
 			$isBlock = $depth > 0 && $this->random->getInt(1, 10) <= 3;
 			$amount = ++$this->size;
 			$inner = $isBlock ? $this->sequence($names, $this->random->getInt(1, 3), $depth - 1) : [];
-			$steps[] = new Step($this->pick($isBlock ? self::BLOCKS : $names), $this->pick([1, 1, 2]), $amount, $inner);
+			$name = $this->pick($isBlock ? $this->blocks : $names);
+			$steps[] = new Step($name, $this->pick([1, 1, 2]), $amount, $inner);
 		}
 		return $steps;
 	}

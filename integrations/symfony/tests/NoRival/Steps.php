@@ -29,6 +29,9 @@ final class Steps
 {
 	public Outcome $outcome;
 
+	/** @var array<string, object> the services that perform further steps, by the name of the step */
+	public array $performers = [];
+
 	/** @var list<string> the names of the steps that enclose the current one */
 	private array $blocks = [];
 
@@ -100,11 +103,12 @@ final class Steps
 	private function call(Step $step): mixed
 	{
 		$around = $this->outcome->aroundNextStep;
+		$performer = $this->performers[$step->name] ?? $this;
 		if ($around === null || $step->inner !== []) {
-			return $this->{$step->name}($step);
+			return $performer->{$step->name}($step);
 		}
 		$this->outcome->aroundNextStep = null;
-		return $around(fn () => $this->{$step->name}($step));
+		return $around(fn () => $performer->{$step->name}($step));
 	}
 
 	private function account(Step $step): Account
