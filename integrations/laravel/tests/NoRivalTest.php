@@ -4,15 +4,12 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests;
 
-use App\Jobs\ScriptedJob;
 use Closure;
 use Illuminate\Queue\WorkerOptions;
-use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Http;
 use Illuminate\Support\Facades\Queue;
 use Illuminate\Support\Facades\Redis;
-use Illuminate\Support\Facades\Route;
 use PHPUnit\Framework\AssertionFailedError;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Running\RunningLock;
@@ -22,9 +19,11 @@ use RedisLock\Laravel\Tests\NoRival\Neighbor;
 use RedisLock\Laravel\Tests\NoRival\Order;
 use RedisLock\Laravel\Tests\NoRival\Program;
 use RedisLock\Laravel\Tests\NoRival\Steps;
+use RedisLock\Laravel\Tests\NoRival\Tables;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
+use RedisLock\Tests\Support\NoLockComparison;
 use RedisServer;
 use Throwable;
 
@@ -101,7 +100,7 @@ final class NoRivalTest extends DatabaseTestCase
 			$lines = [];
 			foreach ($expected as $part => $value) {
 				if ($ours[$part] !== $value && !Differences::allow($program, $part, $ours[$part], $value)) {
-					$lines[] = "  $part: " . self::firstDifference($value, $ours[$part]);
+					$lines[] = "  $part: " . NoLockComparison::firstDifference($value, $ours[$part]);
 				}
 			}
 			if ($lines !== []) {
@@ -109,15 +108,6 @@ final class NoRivalTest extends DatabaseTestCase
 			}
 		}
 		return $failures;
-	}
-
-	private static function firstDifference(array $expected, array $ours): string
-	{
-		for ($index = 0; ($expected[$index] ?? null) === ($ours[$index] ?? null);) {
-			$index++;
-		}
-		$show = static fn (array $list) => json_encode($list[$index] ?? null, JSON_UNESCAPED_SLASHES);
-		return "item $index is " . $show($ours) . ' instead of ' . $show($expected);
 	}
 
 	private function restart(): void
@@ -183,7 +173,7 @@ final class NoRivalTest extends DatabaseTestCase
 		$steps->locks->install();
 		$this->resetRows();
 		try {
-			$answer = $this->enter($program, $steps);
+			$answer = $steps->enter($program, $this->request(...));
 		} catch (Throwable $problem) {
 			throw_if($problem instanceof AssertionFailedError, $problem);
 			$answer = $problem::class;
@@ -193,7 +183,6 @@ final class NoRivalTest extends DatabaseTestCase
 			$this->workNextJob('database', $this->id, new WorkerOptions(sleep: 0, maxTries: 2));
 		}
 		$neighbor = $finishNeighbor?->__invoke() ?? [];
-		$rows = fn (string $sql): array => $this->database->pdo->query($sql)->fetchAll(\PDO::FETCH_NUM);
 		return [
 			'answer' => [$answer, DB::transactionLevel()],
 			'exceptions' => $this->exceptions,
@@ -202,36 +191,14 @@ final class NoRivalTest extends DatabaseTestCase
 			'results' => $steps->results,
 			'follow-ups' => $steps->followUps,
 			'unique follow-ups' => $steps->uniqueFollowUps,
-			'orders' => $rows('SELECT * FROM orders ORDER BY id'),
-			'lines' => $rows('SELECT l.* FROM ' . DB::getQueryGrammar()->wrap('lines') . ' l ORDER BY id'),
-			'payments' => $rows('SELECT order_id, reference FROM payments ORDER BY order_id, reference'),
+			...Tables::dump($this->database->pdo),
 			'ledger' => [DB::connection('ledger')->table('counters')->where('id', 1)->value('n')],
-			'queued jobs' => $rows('SELECT attempts FROM jobs'),
 		];
 	}
 
-	private function enter(Program $program, Steps $steps): mixed
+	private function request(string $path): array
 	{
-		$work = static fn (Order $order) => $steps->perform($program->steps, $order);
-		$run = static fn (Order $order) => $steps->locks->run('order:1', static fn () => $work($order));
-		$job = static fn () => $steps->locks
-			->job('order:1', static fn (ScriptedJob $job) => $work($job->data), Order::with('lines')->find(1));
-		return match ($program->entry) {
-			'queued job' => (bool) dispatch($job()),
-			'synchronous job' => (bool) dispatch_sync($job()),
-			'synchronous job in a transaction' => DB::transaction(static fn () => (bool) dispatch_sync($job())),
-			'dispatchNow' => Bus::dispatchNow($job()),
-			'run()' => $run(Order::find(1)),
-			'observer with run()' => $steps->observe(Order::find(1), $run),
-			'route' => $this->request($steps->locks, $work),
-		};
-	}
-
-	private function request(Locks $locks, Closure $work): array
-	{
-		Route::post('/orders/{order}', static fn (Order $order) => tap($order, $work))
-			->middleware(['api', $locks->routeMiddleware()]);
-		$response = $this->postJson('/orders/1');
+		$response = $this->postJson($path);
 		if ($response->exception !== null) {
 			$this->exceptions[] = $response->exception->getMessage();
 		}
@@ -251,26 +218,7 @@ final class NoRivalTest extends DatabaseTestCase
 		]);
 		$this->app->forgetInstance('redis');
 		Redis::clearResolvedInstances();
-		$schema = DB::getSchemaBuilder();
-		$schema->create('orders', static fn ($table) => [
-			$table->id(),
-			$table->integer('cents'),
-			$table->text('state'),
-			$table->json('tags'),
-			$table->decimal('rate')->default(1),
-			$table->boolean('is_open')->default(true),
-			$table->dateTime('due_at')->default('2026-01-01 00:00:00'),
-		]);
-		$schema->create('lines', static fn ($table) => [
-			$table->id(),
-			$table->integer('order_id'),
-			$table->text('sku'),
-		]);
-		$schema->create('payments', static fn ($table) => [
-			$table->id(),
-			$table->integer('order_id')->index(),
-			$table->string('reference'),
-		]);
+		Tables::create();
 		Order::updated(fn (Order $order) => $this->steps->updated($order));
 		Queue::exceptionOccurred(fn ($event) => $this->exceptions[] = $event->exception->getMessage());
 		Queue::failing(fn () => $this->exceptions[] = 'failed');
@@ -284,12 +232,6 @@ final class NoRivalTest extends DatabaseTestCase
 	{
 		$this->exceptions = [];
 		$this->ledger->pdo->exec('UPDATE counters SET n = 0');
-		DB::transaction(static function (): void {
-			array_map(static fn ($table) => DB::table($table)->delete(), ['orders', 'lines', 'payments', 'jobs']);
-			foreach ([1, 2] as $id) {
-				DB::table('orders')->insert(['id' => $id, 'cents' => 0, 'state' => 'new', 'tags' => '[]']);
-				DB::table('lines')->insert(['id' => $id, 'order_id' => 1, 'sku' => 'book']);
-			}
-		});
+		Tables::reset();
 	}
 }

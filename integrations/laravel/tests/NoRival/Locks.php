@@ -18,6 +18,9 @@ enum Locks: string
 	case Ours = 'redislock';
 	case Laravels = 'stock';
 
+	/** The program takes no lock, and keeps the default store. */
+	case None = '';
+
 	public function install(): void
 	{
 		config(['cache.default' => $this->value]);
@@ -26,13 +29,20 @@ enum Locks: string
 
 	public function job(string $lock, Closure $work, ?Order $order = null): ScriptedJob
 	{
+		if ($this === self::None) {
+			return new ScriptedJob($work, [], $order);
+		}
 		$middleware = $this === self::Ours ? Fenced::writes($lock) : (new WithoutOverlapping($lock))->shared();
 		return new ScriptedJob($work, [$middleware], $order);
 	}
 
 	public function run(string $lock, Closure $work): mixed
 	{
-		return $this === self::Ours ? Fenced::writes($lock)->run($work) : Cache::lock($lock, 600)->block(2, $work);
+		return match ($this) {
+			self::Ours => Fenced::writes($lock)->run($work),
+			self::Laravels => Cache::lock($lock, 600)->block(2, $work),
+			self::None => $work(),
+		};
 	}
 
 	public function routeMiddleware(): string

@@ -6,8 +6,11 @@ namespace RedisLock\Laravel\Tests\NoRival;
 
 use Random\Engine\Mt19937;
 use Random\Randomizer;
+use RedisLock\Laravel\Tests\NoRival\NoLock\CacheSteps;
+use RedisLock\Laravel\Tests\NoRival\NoLock\QueueSteps;
+use RedisLock\Laravel\Tests\NoRival\NoLock\TransactionSteps;
 
-/** A generated program, which works on one order under that order's lock. Steps says what each name does. */
+/** A generated program, which works on one order, under its lock or without any. Steps says what each name does. */
 final class Program
 {
 	/** The ways in which a program gets its lock. */
@@ -40,6 +43,8 @@ final class Program
 	/** These are wrong in a transaction, whichever lock a program uses. */
 	private const NOT_IN_TRANSACTION = ['reconnect', 'retried transaction'];
 
+	private const WITH_LOCK = ['take a cache lock', 'dispatch a unique job', 'once', 'run()', 'observer with run()'];
+
 	public readonly string $entry;
 
 	/** @var list<array{string, list<array>}> each a name, and the steps inside it */
@@ -47,10 +52,23 @@ final class Program
 
 	private readonly Randomizer $random;
 
-	public function __construct(public readonly int $seed)
+	/** @var list<string> the names to choose from, as is the next one */
+	private array $plain = self::PLAIN;
+
+	private array $blocks = [...self::TRANSACTIONS, ...self::OTHER_BLOCKS];
+
+	public function __construct(public readonly int $seed, bool $takesLock = true)
 	{
 		$this->random = new Randomizer(new Mt19937($seed));
-		$this->entry = self::ENTRIES[$seed % count(self::ENTRIES)];
+		$entries = self::ENTRIES;
+		if (!$takesLock) {
+			$entries = [...array_diff($entries, self::WITH_LOCK), 'command'];
+			$hooked = [...CacheSteps::NAMES, ...QueueSteps::NAMES, ...TransactionSteps::NAMES];
+			$this->plain = [...array_unique(array_diff(self::PLAIN, self::WITH_LOCK)), ...$hooked, ...$hooked];
+			$hooked = [...CacheSteps::BLOCKS, ...QueueSteps::BLOCKS, ...TransactionSteps::BLOCKS];
+			$this->blocks = [...array_diff($this->blocks, self::WITH_LOCK), ...$hooked];
+		}
+		$this->entry = $entries[$seed % count($entries)];
 		$this->steps = $this->generate(0, $this->entry === 'synchronous job in a transaction');
 	}
 
@@ -83,11 +101,11 @@ final class Program
 		$steps = [];
 		for ($count = $depth === 0 ? $this->random->getInt(3, 6) : $this->random->getInt(1, 3); $count > 0; $count--) {
 			if ($depth === 3 || $this->random->getInt(1, 10) > 4 - $depth) {
-				$steps[] = [$this->choose(self::PLAIN, $isInTransaction), []];
+				$steps[] = [$this->choose($this->plain, $isInTransaction), []];
 				continue;
 			}
-			$block = $this->choose([...self::TRANSACTIONS, ...self::OTHER_BLOCKS], $isInTransaction);
-			$begins = in_array($block, self::TRANSACTIONS, true);
+			$block = $this->choose($this->blocks, $isInTransaction);
+			$begins = in_array($block, [...self::TRANSACTIONS, ...TransactionSteps::BLOCKS], true);
 			$steps[] = [$block, $this->generate($depth + 1, $isInTransaction || $begins)];
 		}
 		return $steps;

@@ -12,6 +12,8 @@ use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Http;
+use Illuminate\Support\Facades\Route;
+use Illuminate\Support\Str;
 use PDOException;
 use RuntimeException;
 use Throwable;
@@ -40,6 +42,9 @@ final class Steps
 	/** @var (Closure(Closure): mixed)|null performs the next single step that does not use Redis itself */
 	public ?Closure $aroundNextStep = null;
 
+	/** @var array<string, Closure> what performs each further step, given its name, order, place and inner work */
+	public array $performers = [];
+
 	/** What the observer of Order does at the next update. */
 	private ?Closure $onUpdated = null;
 
@@ -51,7 +56,33 @@ final class Steps
 	/** @param Closure(int): mixed $pause called between any two steps, with the number of earlier pauses */
 	public function __construct(public readonly Locks $locks, private readonly Closure $pause)
 	{
-		$this->run = uniqid();
+		$this->run = Str::random();
+	}
+
+	/**
+	 * Starts the program in its own way.
+	 *
+	 * @param Closure(string): mixed $post sends a request to that path
+	 */
+	public function enter(Program $program, Closure $post): mixed
+	{
+		$work = fn (Order $order) => $this->perform($program->steps, $order);
+		$run = fn (Order $order) => $this->locks->run('order:1', static fn () => $work($order));
+		$job = fn () => $this->locks
+			->job('order:1', static fn (ScriptedJob $job) => $work($job->data), Order::with('lines')->find(1));
+		if ($program->entry === 'route') {
+			Route::post('/orders/{order}', static fn (Order $order) => tap($order, $work))
+				->middleware(['api', $this->locks->routeMiddleware()]);
+		}
+		return match ($program->entry) {
+			'queued job' => (bool) dispatch($job()),
+			'synchronous job' => (bool) dispatch_sync($job()),
+			'synchronous job in a transaction' => DB::transaction(static fn () => (bool) dispatch_sync($job())),
+			'dispatchNow' => Bus::dispatchNow($job()),
+			'run()', 'command' => $run(Order::find(1)),
+			'observer with run()' => $this->observe(Order::find(1), $run),
+			'route' => $post('/orders/1'),
+		};
 	}
 
 	/** @param string $path the place of these steps in the program */
@@ -139,6 +170,7 @@ final class Steps
 			'dispatch after commit' => (bool) dispatch($followUp())->afterCommit(),
 			'dispatch a unique job' => (bool) dispatch($unique()),
 			'throw on the first attempt' => $this->throwOnce(),
+			default => $this->performers[$name]($name, $order, $place),
 		};
 	}
 
@@ -159,6 +191,7 @@ final class Steps
 			'dispatchNow' => Bus::dispatchNow($job()),
 			'observer with a job' => $this->observe($order, static fn () => dispatch_sync($job())),
 			'run()' => $this->locks->run($lock, static fn () => $work()),
+			default => $this->performers[$name]($name, $order, $place, $work),
 		};
 	}
 
