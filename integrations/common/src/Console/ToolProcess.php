@@ -141,7 +141,6 @@ final class ToolProcess
 		$variables = [];
 		// The command of `run` inherits the variables. This tells its extension that they need not agree with php.ini.
 		$environment += ['REDISLOCK_CONSOLE' => '1'];
-		// @phpstan-ignore arguments.count, binaryOp.invalid (PHPStan sees the getenv() of tool/Support/fallbacks.php)
 		foreach ($environment + getenv() as $name => $value) {
 			$variables[] = "$name=$value";
 		}
