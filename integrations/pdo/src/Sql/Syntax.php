@@ -14,7 +14,7 @@ use PDO;
 final class Syntax
 {
 	/** The variables of MySQL that ofMySql() needs. */
-	public const VARIABLES = "'character_set_client', 'sql_mode', 'version'";
+	public const VARIABLES = '@@character_set_client, @@sql_mode, @@version';
 
 	/** The first and the second byte of a character, for the sets in which the second can look like ASCII. */
 	private const SHIFT_JIS = ['\x81-\x9f\xe0-\xfc', '\x40-\x7e\x80-\xfc'];
@@ -40,12 +40,11 @@ final class Syntax
 	) {
 	}
 
-	/** @param array<string|int|null> $variables by name */
-	public static function ofMySql(array $variables): self
+	/** @param list<string|int|null> $row it begins with the values of VARIABLES */
+	public static function ofMySql(array $row): self
 	{
-		$charset = (string) ($variables['character_set_client'] ?? 'utf8');
-		$modes = explode(',', (string) ($variables['sql_mode'] ?? ''));
-		$version = (string) ($variables['version'] ?? '');
+		[$charset, $mode, $version] = array_map(strval(...), $row);
+		$modes = explode(',', $mode);
 		[$major, $minor, $patch] = array_map(intval(...), explode('.', "$version.."));
 		$doubleBytes = match ($charset) {
 			'sjis', 'cp932' => self::SHIFT_JIS,
@@ -65,8 +64,16 @@ final class Syntax
 
 	public static function askMySql(PDO $pdo): self
 	{
-		$rows = Sql::rows($pdo, 'SHOW VARIABLES WHERE Variable_name IN (' . self::VARIABLES . ')');
-		return self::ofMySql(array_column($rows, 1, 0));
+		return self::ofMySql(Sql::rows($pdo, self::selectOnMySql(self::VARIABLES))[0]);
+	}
+
+	/**
+	 * Returns a query for a session's variables, which is several times as fast as SHOW VARIABLES. Without the
+	 * parentheses, ProxySQL would turn autocommit on for it. LIMIT overrides sql_select_limit, which could be 0.
+	 */
+	public static function selectOnMySql(string $columns): string
+	{
+		return "(SELECT $columns LIMIT 1)";
 	}
 
 	/** Returns null for an ordinary encoding. It needs no round trip, because the server reports each change. */
