@@ -11,6 +11,7 @@ use Illuminate\Contracts\Console\Kernel;
 use Illuminate\Contracts\Http\Kernel as HttpKernel;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Database\Eloquent\Model;
+use Illuminate\Database\Eloquent\Relations\HasMany;
 use Illuminate\Foundation\Application;
 use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Http\Request;
@@ -46,9 +47,31 @@ const UNLOCKED = [
 	'an empty dispatchNow()' => 1.02,
 	'the same with middleware()' => 1.08,
 ];
+const MEMORY = ['a job with 5,000 models and a nested relation' => 1.15];
+const MEMORY_COLUMNS = ['Laravel alone', 'with the package'];
 
 final class Line extends Model
 {
+	/** @return HasMany<self, $this> */
+	public function parts(): HasMany
+	{
+		return $this->hasMany(self::class, 'cents');
+	}
+}
+
+final class Order extends Model
+{
+	/** @var string */
+	protected $table = 'lines';
+
+	/** @var list<string> */
+	protected $with = ['lines.parts'];
+
+	/** @return HasMany<Line, $this> */
+	public function lines(): HasMany
+	{
+		return $this->hasMany(Line::class, 'cents');
+	}
 }
 
 class Job implements ShouldQueue
@@ -134,18 +157,39 @@ function locked(): array
 	$write = (instructions($run(1, 1 + 2 * ROUNDS), 1, 1) - $job) / (2 * ROUNDS);
 	// Only count the job, which Laravel restores and Fenced reloads, and not its dispatch.
 	dispatch(new JobWithMiddleware(models: Line::query()->limit(2)->get()));
-	$queue = Queue::connection();
-	$create = new ReflectionMethod($queue, 'createPayload');
-	$payload = $create->invoke($queue, new JobWithMiddleware(models: Line::all()), '');
+	$payload = payloadOf(new JobWithMiddleware(models: Line::all()));
 	gc_collect_cycles();
 	$memory = 0;
 	$reload = instructions(static function () use ($payload, &$memory): void {
-		memory_reset_peak_usage();
-		$before = memory_get_usage();
-		(new SyncJob(app(), $payload, 'sync', 'sync'))->fire();
-		$memory = memory_get_peak_usage() - $before;
+		$memory = peakMemory($payload);
 	}, 1, 0);
 	return [$job, $read, $write, $reload, $memory];
+}
+
+/** @return list<float> in the order of MEMORY */
+function memory(): array
+{
+	$carrying = static fn (int $count): string =>
+		payloadOf(new Job(models: Order::query()->limit($count)->get()));
+	peakMemory($carrying(2));
+	$payload = $carrying(5_000);
+	gc_collect_cycles();
+	return [peakMemory($payload)];
+}
+
+function payloadOf(Job $job): string
+{
+	$queue = Queue::connection();
+	return (new ReflectionMethod($queue, 'createPayload'))->invoke($queue, $job, '');
+}
+
+/** Runs a job, and returns the bytes that it has needed. */
+function peakMemory(string $payload): int
+{
+	memory_reset_peak_usage();
+	$before = memory_get_usage();
+	(new SyncJob(app(), $payload, 'sync', 'sync'))->fire();
+	return memory_get_peak_usage() - $before;
 }
 
 /** @return list<float> in the order of UNLOCKED */
@@ -170,9 +214,12 @@ function unlocked(): array
 /** @return list<float> */
 function measure(string $column): array
 {
-	$command = [
+	$callgrind = in_array($column, MEMORY_COLUMNS, true) ? [] : [
 		'valgrind', '-q', '--tool=callgrind', '--smc-check=all-non-file', '--dump-before=getppid',
 		'--callgrind-out-file=' . getenv('BENCH_FOLDER') . '/callgrind.%p',
+	];
+	$command = [
+		...$callgrind,
 		...explode("\n", trim((string) getenv('BENCH_PHP'))),
 		// Code from the file cache runs at another speed than code that has just been compiled.
 		'-d', 'opcache.file_cache=', '-d', 'opcache.file_cache_only=0', '-d', 'opcache.file_update_protection=0',
@@ -204,7 +251,8 @@ $column = $_SERVER['argv'][1] ?? null;
 if ($column === null) {
 	$isCheap = compare('instructions with a lock', LOCKED, 'WithoutOverlapping', 'Fenced');
 	$isUnnoticed = compare('instructions without a lock', UNLOCKED, 'last release', 'this tree');
-	exit($isCheap && $isUnnoticed ? 0 : 1);
+	$isSmall = compare('bytes without a lock', MEMORY, ...MEMORY_COLUMNS);
+	exit($isCheap && $isUnnoticed && $isSmall ? 0 : 1);
 }
 if ($column === 'last release') {
 	foreach (glob(getenv('BENCH_FOLDER') . '/release/integrations/*/src') ?: [] as $folder) {
@@ -213,5 +261,9 @@ if ($column === 'last release') {
 }
 $locks = ['WithoutOverlapping' => WithoutOverlapping::class, 'Fenced' => Fenced::class];
 JobWithMiddleware::$lock = $locks[$column] ?? null;
-boot(hasPackage: $column !== 'WithoutOverlapping');
-echo json_encode(JobWithMiddleware::$lock === null ? unlocked() : locked());
+boot(hasPackage: !in_array($column, ['WithoutOverlapping', 'Laravel alone'], true));
+echo json_encode(match (true) {
+	in_array($column, MEMORY_COLUMNS, true) => memory(),
+	JobWithMiddleware::$lock === null => unlocked(),
+	default => locked(),
+});

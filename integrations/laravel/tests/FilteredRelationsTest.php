@@ -6,10 +6,14 @@ namespace RedisLock\Laravel\Tests;
 
 use App\Jobs\ScriptedJob;
 use App\Models\Counter;
+use App\Models\Note;
 use Closure;
+use Illuminate\Database\Eloquent\Builder;
 use Illuminate\Database\Eloquent\Model;
 use PHPUnit\Framework\Attributes\DataProvider;
 use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Reload\EagerLoad;
+use RedisLock\Laravel\Reload\RowKey;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 
 /** A queued relation gains the previous holder's rows, unless the application has removed one of its members. */
@@ -100,6 +104,70 @@ final class FilteredRelationsTest extends DatabaseTestCase
 		$copy = static fn ($job) => $job->data = clone $job->data;
 		$counter = $this->seenAfter(Counter::with('notes')->find(1), $copy, 'UPDATE notes SET counter_id = 1');
 		$this->assertSame([1, 2, 3], $counter->notes->modelKeys());
+	}
+
+	public function testWithoutALockAnOwnerKeepsNoRowThatItsBuilderHasDropped(): void
+	{
+		$hidden = new class extends Model {
+			protected $table = 'notes';
+
+			public function newEloquentBuilder($query): Builder
+			{
+				return new class ($query) extends Builder {
+					public function get($columns = ['*'])
+					{
+						return parent::get($columns)->where('counter_id', 2)->values();
+					}
+				};
+			}
+		};
+		$this->database->pdo->exec("INSERT INTO notes VALUES (5, 'd', 2)");
+		Counter::resolveRelationUsing('shown', static fn (Counter $one) => $one->hasMany($hidden::class));
+		$this->assertSame([[], [5]], $this->loadedInMiddleware(new Counter(), 'shown'));
+	}
+
+	public function testWithoutALockAModelThatCollectsItsMembersGetsThemOnce(): void
+	{
+		$owner = new class extends Model {
+			protected $table = 'counters';
+
+			public function notes()
+			{
+				return $this->hasMany(Note::class, 'counter_id');
+			}
+
+			public function setRelation($relation, $value)
+			{
+				return parent::setRelation($relation, $value->concat($this->relations[$relation] ?? []));
+			}
+		};
+		$this->assertSame([[1, 2, 3], []], $this->loadedInMiddleware($owner, 'notes'));
+	}
+
+	public function testAnyKeyTellsAMemberFromTheOthers(): void
+	{
+		$keys = ['a', 'a b', 'a+b', 'a,b', "a\n1 b", '!a', '%21a', "\xff\0", ''];
+		$load = new EagerLoad();
+		$owners = array_map(static fn (string $key) => (new Note())->newFromBuilder(['id' => $key]), $keys);
+		$expected = [];
+		foreach ($owners as $owner) {
+			$row = RowKey::identity($owner);
+			$load->add($owner, [$row => 1], [$row => 1, "$row!" => 1]);
+			$expected[$row] = [$row => true, "$row!" => false];
+		}
+		$this->assertSame(array_values($expected), array_map($load->of(...), $owners));
+		$this->assertSame($expected, array_map(EagerLoad::members(...), $load->byRow()));
+	}
+
+	/** @return list<list<int>> the members of the counters 1 and 2 */
+	private function loadedInMiddleware(Model $model, string $relation): array
+	{
+		$load = static fn ($job, $next) => [
+			$job->data = $model->newQuery()->with($relation)->findMany([1, 2]),
+			$next($job),
+		];
+		$keys = static fn ($job) => $job->data->map(static fn ($one) => $one->$relation->modelKeys())->all();
+		return $this->runSynchronously($keys, [$load]);
 	}
 
 	private function seenAfter(Model $model, Closure $step, string $rival): Model
