@@ -76,19 +76,62 @@ final class NewConnectionTest extends TestCase
 		$this->assertSame(2, $this->written());
 	}
 
-	#[TestWith(['SELECT 1', 2], 'pgsql, no function')]
-	#[TestWith(['CREATE FUNCTION request.t() RETURNS TRIGGER LANGUAGE plpgsql AS $$ BEGIN END $$', 2], 'pgsql, trigger')]
-	#[TestWith([self::PGCRYPTO, 4], 'pgsql, pgcrypto')]
-	#[TestWith([self::MANY_FUNCTIONS, 4], 'pgsql, many functions')]
-	#[TestWith(['CREATE FUNCTION request.value(INT) ' . self::BUMP, 4], 'pgsql, a function of a number')]
-	#[TestWith(['CREATE FUNCTION request.value() ' . self::BUMP, 4], 'pgsql, a function of nothing')]
+	#[TestWith(['SELECT 1', 1], 'pgsql, no function')]
+	#[TestWith(['CREATE FUNCTION request.t() RETURNS TRIGGER LANGUAGE plpgsql AS $$ BEGIN END $$', 1], 'pgsql')]
+	#[TestWith([self::PGCRYPTO, 3], 'pgsql, pgcrypto')]
+	#[TestWith([self::MANY_FUNCTIONS, 3], 'pgsql, many functions')]
+	#[TestWith(['CREATE FUNCTION request.value(INT) ' . self::BUMP, 3], 'pgsql, a function of a number')]
+	#[TestWith(['CREATE FUNCTION request.value() ' . self::BUMP, 3], 'pgsql, a function of nothing')]
 	public function testTwoReadsOfTablesNeedFewLookups(string $code, int $lookups): void
 	{
 		$this->prepare("$code; CREATE TABLE request.tables AS SELECT 3 AS id");
 		$pdo = $this->recorder();
 		$result = (new Job($pdo, 5))->run('SELECT w.value FROM writes w', 'SELECT id FROM tables');
 		$this->assertSame(3, $result);
-		$this->assertCount($lookups, preg_grep('/pg_catalog\./', $pdo->sent));
+		// Each new connection needs one more query. The job's own are not recorded.
+		$this->assertCount($lookups + 1, $pdo->sent);
+	}
+
+	#[TestWith(['SET ROLE request'], 'pgsql, a role')]
+	#[TestWith(['SET SESSION AUTHORIZATION request'], 'pgsql, a user')]
+	#[TestWith(['UPDATE writes SET value = 0; SET LOCAL ROLE request'], 'pgsql, a role in a script')]
+	#[TestWith(["UPDATE writes SET value = length(set_config('role', 'request', true))"], 'pgsql, a role in a write')]
+	public function testAJobCanReadAfterItHasLostTheRightToTheCatalogue(string $switch): void
+	{
+		$this->prepare('CREATE ROLE request; GRANT ALL ON writes, redislock_fences TO request; '
+			. 'REVOKE SELECT ON pg_proc FROM PUBLIC');
+		$this->cleanUp[] = 'GRANT SELECT ON pg_proc TO PUBLIC; DROP OWNED BY request; DROP ROLE request';
+		$job = new Job($this->recorder([PDO::ATTR_EMULATE_PREPARES => true]), 5);
+		$this->assertSame(1, $job->transaction($switch, 'SELECT id FROM writes ORDER BY id'));
+	}
+
+	#[TestWith([], 'pgsql')]
+	public function testBuiltInFunctionsNeedNoSearchForCodeButANewOneIsStillFound(): void
+	{
+		$this->prepare('CREATE SEQUENCE request.numbers');
+		$pdo = $this->recorder();
+		$job = new Job($pdo, 5);
+		$this->assertSame(2, $job->run('SELECT count(*) FROM writes WHERE EXISTS (SELECT max(id) FROM writes)'));
+		$this->assertSame([], preg_grep('/prosrc/', $pdo->sent));
+		$other = new Job($this->recorder(), 5);
+		$other->run('SELECT id FROM writes');
+		$this->server->connect()->exec('CREATE FUNCTION request.bump() ' . self::BUMP);
+		(new FenceGuard($this->server->connect()))->claim('a', 6);
+		$this->assertSame('rejected', Story::resultOf(static fn () => $job->run('SELECT abs(bump()) FROM writes')));
+		$this->assertSame('rejected', Story::resultOf(static fn () => $other->run("SELECT setval('numbers', 9)")));
+		$this->assertSame(0, $this->written());
+	}
+
+	#[TestWith([], 'pgsql')]
+	public function testTheNextJobReadsTheCodeOfAFunctionInOneRoundTrip(): void
+	{
+		$this->prepare('CREATE FUNCTION request.one() RETURNS INT IMMUTABLE RETURN 1');
+		$pdo = $this->recorder();
+		$job = new Job($pdo, 5);
+		$job->run('SELECT one() FROM writes');
+		$pdo->sent = [];
+		$this->assertSame(1, $job->run('SELECT one() FROM writes'));
+		$this->assertCount(1, preg_grep('/pg_catalog\./', $pdo->sent));
 	}
 
 	#[TestWith([true, false], 'mysql')]
