@@ -6,6 +6,7 @@ namespace RedisLock\Bench\Grown;
 
 use Closure;
 use PDO;
+use PDOStatement;
 use RuntimeException;
 
 /** The application's database, as its administrator sees it. The application itself connects through the relay. */
@@ -39,6 +40,8 @@ final class Database
 	private readonly PDO $watcher;
 
 	private int $scale = 0;
+
+	private ?string $pidFile = null;
 
 	public function __construct(public readonly string $driver)
 	{
@@ -127,7 +130,22 @@ final class Database
 			$counts = json_decode((string) file_get_contents($this->relayCounts), true);
 		} while ($counts['open'] > 0 || $this->number($sessions) > 0);
 		unset($counts['open']);
-		return $counts + ['rows' => $this->rows()];
+		return getenv('BENCH_COLD') ? $counts : $counts + ['rows' => $this->rows()];
+	}
+
+	/** @return array<string, float> the milliseconds so far of each process or thread that may serve the application */
+	public function processorTimes(): array
+	{
+		if ($this->driver === 'pgsql') {
+			$files = $this->query("SELECT '/proc/' || pid || '/schedstat' FROM pg_stat_activity WHERE datname = '"
+				. self::NAME . "'")->fetchAll(PDO::FETCH_COLUMN);
+		} else {
+			$this->pidFile ??= (string) $this->query('SELECT @@pid_file')->fetchColumn();
+			$files = glob('/proc/' . (int) file_get_contents($this->pidFile) . '/task/*/schedstat') ?: [];
+		}
+		// @: a thread may have ended meanwhile.
+		$read = static fn (string $file): float => (int) @file_get_contents($file) / 1e6;
+		return array_combine($files, array_map($read, $files));
 	}
 
 	private function rows(): int
@@ -144,11 +162,18 @@ final class Database
 
 	private function number(string $sql): int
 	{
-		return (int) ($this->watcher->query($sql) ?: throw new RuntimeException($sql))->fetchColumn();
+		return (int) $this->query($sql)->fetchColumn();
+	}
+
+	private function query(string $sql): PDOStatement
+	{
+		return $this->watcher->query($sql) ?: throw new RuntimeException($sql);
 	}
 
 	private function numbers(int $count): string
 	{
-		return $this->driver === 'pgsql' ? "generate_series(1, $count) seq" : "seq_1_to_$count";
+		return $this->driver === 'pgsql'
+			? "generate_series(1, $count) seq"
+			: "JSON_TABLE(CONCAT('[0', REPEAT(',0', $count - 1), ']'), '$[*]' COLUMNS (seq FOR ORDINALITY)) numbers";
 	}
 }

@@ -67,6 +67,36 @@ final class Meter
 		return $costs;
 	}
 
+	/**
+	 * For cold.php. Prints the names of the requests. Then it answers each name in its input with two lines, which have
+	 * the times and the counts of one such request.
+	 *
+	 * @param array<string, Closure> $requests
+	 */
+	public function serve(array $requests): never
+	{
+		echo json_encode(array_keys($requests)), "\n";
+		while (($name = fgets(STDIN)) !== false) {
+			echo json_encode($this->inChild(fn () => $this->printTimes($requests[trim($name)]), 0, 1)), "\n";
+		}
+		exit;
+	}
+
+	/** The request's connection must stay open, because the server's process ends with it. */
+	private function printTimes(Closure $work): void
+	{
+		$before = $this->database->processorTimes();
+		$start = hrtime(true);
+		$work();
+		$elapsed = (hrtime(true) - $start) / 1e6;
+		// The busiest thread is that of the request.
+		$busiest = 0.0;
+		foreach ($this->database->processorTimes() as $thread => $time) {
+			$busiest = max($busiest, $time - ($before[$thread] ?? 0));
+		}
+		echo json_encode(['processor' => $busiest, 'elapsed' => $elapsed]), "\n";
+	}
+
 	/** @return array<string, float> the costs. Only the instructions leave out the calls that warm up */
 	private function inChild(Closure $work, int $warmUps, int $rounds): array
 	{

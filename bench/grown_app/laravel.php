@@ -50,6 +50,12 @@ final class Order extends Model
 		$order = self::query()->with('items')->findOrFail(7);
 		$order->increment('cents', (int) $order->items()->sum('cents'));
 	}
+
+	/** One read and one write. */
+	public static function addCent(): void
+	{
+		DB::transaction(static fn () => self::query()->findOrFail(7)->increment('cents'));
+	}
 }
 
 final class Settle implements ShouldQueue
@@ -126,9 +132,23 @@ $locked = static fn (Closure $work): mixed =>
 $once = static fn (): mixed => $isControl
 	? DB::transaction(Order::settle(...))
 	: Fenced::once('payment:' . uniqid(), Order::settle(...));
-Route::post('/', $isControl ? static fn () => $locked(Order::settle(...)) : Order::settle(...))
-	->middleware($isControl ? [] : [FencedRoute::class . ':order:7']);
-$kernel = app(HttpKernel::class);
+$route = static function (Closure $work) use ($isControl, $locked): Closure {
+	Route::post('/', $isControl ? static fn () => $locked($work) : $work)
+		->middleware($isControl ? [] : [FencedRoute::class . ':order:7']);
+	$kernel = app(HttpKernel::class);
+	return static fn () =>
+		$kernel->handle(Request::create('/', 'POST'))->isOk() ?: throw new RuntimeException('Not OK');
+};
+if (getenv('BENCH_COLD')) {
+	$writes = static fn (Closure $work): Closure =>
+		static fn (): mixed => $isControl ? $locked($work) : Fenced::writes('order:7')->run($work);
+	$meter->serve([
+		'`Fenced::writes()->run()`' => $writes(Order::addCent(...)),
+		'a locked route' => $route(Order::addCent(...)),
+		'`run()` with an eager load and `sum()`' => $writes(static fn () => DB::transaction(Order::settle(...))),
+	]);
+}
+$post = $route(Order::settle(...));
 $job = static function (Closure $fenced) use ($meter, $isControl): array {
 	// The backlog's delay is long enough for any run, and must be within that of this job.
 	$lock = $isControl ? new WithoutOverlapping('7') : $fenced()->releaseAfter(1, 50_000);
@@ -146,9 +166,7 @@ foreach ($long as $unit => $cost) {
 echo json_encode([
 	'a job' => $job(static fn () => new Fenced('order:7')),
 	'a job with `writes()`' => $job(static fn () => Fenced::writes('order:7')),
-	'a route' => $meter->request(
-		static fn () => $kernel->handle(Request::create('/', 'POST'))->isOk() ?: throw new RuntimeException('Not OK'),
-	),
+	'a route' => $meter->request($post),
 	'`run()`' => $meter->request(static fn () => $locked(Order::settle(...))),
 	'`once()` in `run()`' => $meter->request(static fn () => $locked($once)),
 	'a query with a new list of IDs' => $query,

@@ -7,6 +7,7 @@ declare(strict_types=1);
 namespace RedisLock\Bench\Grown;
 
 use RedisLock\Client;
+use RedisLock\Pdo\Dialect\Dialects;
 use RedisLock\Pdo\Fenced;
 
 require __DIR__ . '/Database.php';
@@ -53,6 +54,17 @@ $callWithMany = static function () use ($meter): void {
 		$fenced->run(array_map(static fn (int $id): string => "order:$id", $ids), $work);
 	}
 };
+$readSettings = static function () use ($meter): void {
+	static $pdo;
+	$pdo = $meter->database->connect();
+	if ($meter->column !== 'control') {
+		Dialects::of($pdo, 'redislock_fences')->session($pdo);
+	}
+};
+if (getenv('BENCH_COLD')) {
+	$settings = ['only connecting and reading the settings' => $readSettings];
+	$meter->serve(['the plain call' => $call] + ($meter->database->driver === 'mysql' ? $settings : []));
+}
 $costs = [];
 if ($meter->column === 'control' || class_exists(Fenced::class)) {
 	$costs['the plain call in a worker'] = $meter->worker($call);

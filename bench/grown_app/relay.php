@@ -4,8 +4,9 @@ declare(strict_types=1);
 
 // Passes connections from one unix socket on to another, and counts them and their round trips. Whenever a connection
 // opens or closes, it writes the counts to a file. It ends when its input does.
+// Each round trip is delayed by the given number of microseconds.
 
-[, $from, $to, $file] = $_SERVER['argv'];
+[, $from, $to, $file, $delay] = $_SERVER['argv'];
 $listener = stream_socket_server("unix://$from") ?: throw new RuntimeException("cannot listen on $from");
 $counts = ['open' => 0, 'connections' => 0, 'round trips' => 0];
 $sockets = [];
@@ -48,7 +49,10 @@ for ($hasChanged = true;;) {
 				continue;
 			}
 			// A round trip is an answer to something that the client has sent.
-			$counts['round trips'] += (int) (!isset($isClient[$id]) && isset($hasSpoken[$peer]));
+			if (!isset($isClient[$id]) && isset($hasSpoken[$peer])) {
+				$counts['round trips']++;
+				usleep((int) $delay);
+			}
 			unset($hasSpoken[$peer]);
 			$hasSpoken[$id] = true;
 			// @: the other side may have gone, which its next read shows.

@@ -22,6 +22,9 @@ putenv("APP_FOLDER=$folder");
 putenv("DATABASE_URL=pdo-$database->driver://$database->user@localhost/" . Database::NAME . "?$place");
 putenv('REDISLOCK_DSN=redis://127.0.0.1:' . getenv('TEST_REDIS_PORT'));
 $send = $boot($meter->column === 'control' ? 'symfony' : 'redislock');
+if (getenv('BENCH_COLD')) {
+	$meter->serve(['a Symfony message' => $send]);
+}
 echo json_encode([
 	'a message in a worker' => $meter->worker($send),
 	'a message in a request' => $meter->request($send),
