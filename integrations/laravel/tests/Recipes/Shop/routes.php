@@ -31,7 +31,7 @@ Route::put('/products/{product}', function (Request $request, Product $product) 
 	};
 	DB::transaction(function () use ($product, $form, $changeStock) {
 		if ((int) $form['stock'] !== (int) $form['shown_stock']) {
-			Fenced::once("stock:$product->id:{$form['stock']}:{$form['form_id']}", $changeStock);
+			Fenced::once(['stock', $product->id, (string) $form['stock'], $form['form_id']], $changeStock);
 		}
 		$product->forceFill(['name' => $form['name']])->save();
 	});
