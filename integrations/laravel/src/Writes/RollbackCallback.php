@@ -133,7 +133,7 @@ final class RollbackCallback
 			&& (in_array($transaction, $outer, true) || self::isWithin($transaction->parent, $outer));
 	}
 
-	/** @return list<DatabaseTransactionRecord> */
+	/** @return array<DatabaseTransactionRecord> */
 	private static function transactions(): array
 	{
 		return [...self::manager()?->getCommittedTransactions()->all() ?? [], ...self::openTransactions()];
