@@ -181,7 +181,15 @@ final class HandlerArgumentsTest extends TestCase
 		};
 		ListedHandlers::$handlers = [$batch];
 		$outcome = static function (MessageBusInterface $bus, bool $isLocked): array {
-			$queue = new InMemoryTransport();
+			// The parent would deliver a waiting message again.
+			$queue = new class () extends InMemoryTransport {
+				private int $delivered = 0;
+
+				public function get(int $fetchSize = 1): iterable
+				{
+					return array_slice($this->getSent(), $this->delivered++, 1);
+				}
+			};
 			foreach (range(1, 10) as $number) {
 				$stamps = $isLocked ? [new LockStamp("batch:$number")] : [];
 				$queue->send(new Envelope((object) ['number' => $number], $stamps));
