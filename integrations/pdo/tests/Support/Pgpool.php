@@ -6,6 +6,7 @@ namespace RedisLock\Pdo\Tests\Support;
 use Closure;
 use PDO;
 use PDOException;
+use PDOStatement;
 use RedisLock\Tests\Support\Databases;
 use RedisLock\Tests\Support\Environment;
 use RuntimeException;
@@ -90,6 +91,27 @@ final class Pgpool
 	public function resume(): void
 	{
 		$this->standby->exec('SELECT pg_wal_replay_resume()');
+	}
+
+	/** The standby catches up only when this connection has looked for a claim there twice. */
+	public function connectWhileBehind(): PDO
+	{
+		return new class ($this->dsn, $this->resume(...)) extends PDO {
+			private int $looks = 0;
+
+			public function __construct(string $dsn, private readonly Closure $resume)
+			{
+				parent::__construct($dsn);
+			}
+
+			public function prepare(string $query, array $options = []): PDOStatement|false
+			{
+				if (preg_match('/^SELECT fence .*\)$/', $query) === 1 && ++$this->looks === 2) {
+					($this->resume)();
+				}
+				return parent::prepare($query, $options);
+			}
+		};
 	}
 
 	public function stop(): void
