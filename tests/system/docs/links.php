@@ -3,7 +3,7 @@
 /*
  * Prints each link to a page or a heading that is not there. Run it in the root of the tree, with the tree's files on
  * stdin. It checks the links of Markdown files, and those in the messages, alerts and comments of the product.
- * It also prints each page of the manual that is missing from the README's table, and each page of docs/internals
+ * It also prints each page of the manual that is missing from docs/README.md, and each page of docs/internals
  * that ARCHITECTURE.md does not link to.
  */
 
@@ -36,11 +36,10 @@ function links_of(string $file): iterable
 	}
 }
 
-preg_match('/^## Documentation\n.*?((?:^\|[^\n]*\n)+)/ms', file_get_contents('README.md'), $table);
-
 foreach (array_filter(file('php://stdin', FILE_IGNORE_NEW_LINES), is_file(...)) as $file) {
-	if (preg_match('~^docs/(?!README)[^/]*\.md$~', $file) && !str_contains($table[1] ?? '', "]($file)")) {
-		echo "README.md: the table under \"Documentation\" does not link to $file\n";
+	$isOfManual = preg_match('~^docs/((?!README)[^/]*\.md)$~', $file, $page) === 1;
+	if ($isOfManual && !str_contains(file_get_contents('docs/README.md'), "]($page[1])")) {
+		echo "docs/README.md: it does not link to $file\n";
 	}
 	if (str_starts_with($file, 'docs/internals/') && !str_contains(file_get_contents('ARCHITECTURE.md'), "]($file")) {
 		echo "ARCHITECTURE.md: it does not link to $file\n";
