@@ -37,7 +37,7 @@ jobs:
       - uses: actions/cache@v5
         with:
           path: ${{ env.COMPOSER_CACHE_DIR }}/files
-          # The tests take the newest versions and have no lock files, so each run adds to the previous run's cache.
+          # The night takes the newest versions, so each run adds to the previous run's cache.
           key: composer-${{ inputs.command }}-${{ github.run_id }}
           restore-keys: composer-${{ inputs.command }}-
       - name: Find the version of PHP

@@ -104,6 +104,8 @@ apt_settings() { apt-config dump | grep -E '^Acquire::(https?::|Retries|Check-)'
 in_root() {
 	local folder=$1
 	shift
+	# The lists in scripts/pins are for this machine's PHP, so another Debian takes the newest packages.
+	set -- TEST_NEWEST="${TEST_NEWEST:-$$}" "$@"
 	# shellcheck disable=SC2016 # the variables are for the inner shell
 	unshare --mount --pid --fork --kill-child=KILL bash -c '
 		folder=$1; shift

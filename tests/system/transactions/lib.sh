@@ -13,11 +13,8 @@ prepare_simulation() {
 	trap 'exit 143' TERM HUP
 	need_application
 	install_missing
-	# Only this needs the extension. Another test may be using the application's other files.
-	if [ ! -e "$laravel/installed" ]; then
-		find_laravel_php
-		make_application "$root/integrations/laravel/tests/app" "$laravel" "laravel/framework:^$1.0"
-	fi
+	find_laravel_php
+	provide_laravel "$1" "$laravel"
 	run_child "$root/integrations/symfony/install" "$2" >/dev/null
 	export TEST_WORK=$work TEST_LARAVEL_VENDOR=$laravel/vendor TEST_SYMFONY_VENDOR=$build_root/symfony/$2/vendor
 	mkdir -p "$work/opcache"

@@ -15,10 +15,7 @@ prepare_applications() {
 	need_to_run
 	install_missing
 	find_laravel_php
-	# Only its packages are needed, and another test may be using its other files.
-	if [ ! -e "$laravel/installed" ]; then
-		make_application "$root/integrations/laravel/tests/app" "$laravel" "laravel/framework:^$1.0"
-	fi
+	provide_laravel "$1" "$laravel"
 	run_child "$root/integrations/symfony/install" "$2" >/dev/null
 	printf -v TEST_PHP '%s\n' "${laravel_php[@]}"
 	export TEST_PHP TEST_WORK=$work
