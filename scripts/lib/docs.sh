@@ -7,7 +7,7 @@ run_docs() {
 	mapfile -t options < <(php_options "$so")
 	# The code of a framework's page needs that framework: the tests of its package run it.
 	mapfile -t files < <(tree_files README.md 'docs/*.md' 'examples/*-recipes.md' \
-		':!docs/laravel*.md' ':!docs/symfony*.md' ':!docs/event-loops.md')
+		':!docs/laravel*.md' ':!docs/symfony*.md' ':!docs/event-loops.md' ':!docs/tenants.md')
 	[ ${#files[@]} -gt 0 ] || { fail "docs: there are none"; return; }
 	files+=(integrations/{cli,laravel,polyfill,session,symfony}/README.md stubs/README.md)
 	# scripts/demo runs transfer.php.

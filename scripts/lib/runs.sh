@@ -49,8 +49,8 @@ runs_call_every_package() (
 	for script in "$root"/integrations/*/test; do
 		package=${script#"$root"/}
 		for part in '' $(sed -nE '2,/^set /s/^#   (--[a-z0-9-]+) .*/\1/p' "$script"); do
-			# These add a package of a third party, and run before a release.
-			[[ $part != @(--with|--gedmo) ]] || continue
+			# This adds a package of a third party, and runs before a release.
+			[ "$part" != --gedmo ] || continue
 			grep -qE -- "/$package (.* )?${part:+$part }" "$work/package-commands" || echo "nothing runs $package $part"
 		done
 	done
