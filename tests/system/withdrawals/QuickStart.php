@@ -13,22 +13,24 @@ final class QuickStart
 		'laravel' => [
 			'NoLock' => ['Fenced::writes("customer:$this->customerId")' => ''] + self::LARAVEL_ONCE,
 			'NoFence' => ['$this->customerId")]' => '$this->customerId")->fenceWrites(false)]'] + self::LARAVEL_ONCE,
-			'NoOnce' => ['Fenced::once("invoice:$number", ' => '\DB::transaction('],
+			'NoOnce' => ["Fenced::once(['invoice', \$number], " => '\DB::transaction('],
 			'FollowUpOnlyIfNew' => [
 				'Fenced::once(' => '$isNew = Fenced::once(',
 				'BookInvoice::dispatch(' => 'if ($isNew) BookInvoice::dispatch(',
 			],
-			'FollowUpWithoutOnce' => ['Once::run("booking:$this->number", ' => '\DB::transaction('],
+			'FollowUpWithoutOnce' => ["Once::run(['booking', \$this->number], " => '\DB::transaction('],
 		],
 		'symfony' => [
 			'NoLock' => ["#[Locked('customer:{customer}')]" => ''] + self::SYMFONY_ONCE,
 			'NoFence' => ["{customer}')]" => "{customer}', fenceWrites: false)]"] + self::SYMFONY_ONCE,
-			'NoOnce' => ['$lock->once("invoice:$number", ' => '$this->entities->wrapInTransaction('],
+			'NoOnce' => ["\$lock->once(['invoice', \$number], " => '$this->entities->wrapInTransaction('],
 			'FollowUpOnlyIfNew' => [
 				'$lock->once(' => '$isNew = $lock->once(',
 				'$this->bus->dispatch(' => 'if ($isNew) $this->bus->dispatch(',
 			],
-			'FollowUpWithoutOnce' => ['$this->once->run("booking:$message->number", ' => '$this->db->transactional('],
+			'FollowUpWithoutOnce' => [
+				"\$this->once->run(['booking', \$message->number], " => '$this->db->transactional(',
+			],
 		],
 	];
 
