@@ -2,11 +2,12 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Pdo\Table;
+namespace RedisLock\Pdo\Plain;
 
 use Closure;
 use PDO;
 use RedisLock\Pdo\Connection\Source;
+use RedisLock\Pdo\Table\RawConnection;
 use RedisLock\Testing\FakeClient;
 use WeakMap;
 

@@ -2,12 +2,14 @@
 
 declare(strict_types=1);
 
-namespace RedisLock\Pdo\Table;
+namespace RedisLock\Pdo\Plain;
 
 use Closure;
 use Doctrine\ORM\EntityManagerInterface;
 use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\NotInTransactionException;
+use RedisLock\Pdo\Table\IdRow;
+use RedisLock\Pdo\Table\OnExit;
 use Throwable;
 
 /**
