@@ -88,6 +88,21 @@ final class OnceRollbackCallbackTest extends RunTestCase
 		$this->assertCount(1, $reports);
 	}
 
+	#[TestWith(['SELECT pg_terminate_backend(pg_backend_pid())'])]
+	#[TestWith(["DO 'BEGIN RAISE EXCEPTION ''deadlock detected''; END'"])]
+	public function testACallbackDoesNotHideTheEndOfTheCallersTransaction(string $failure): void
+	{
+		$this->useDatabase('pgsql');
+		$reports = $this->collectReports();
+		$caller = fn () => DB::transaction(fn () => Once::run('inner', function () use ($failure): void {
+			DB::afterRollBack($this->step('no mail', throws: true));
+			DB::statement($failure);
+		}));
+		$this->assertThrows($caller, PDOException::class);
+		$this->assertSame(['no mail'], $this->ran);
+		$this->assertCount(1, $reports);
+	}
+
 	private function giveUp(): never
 	{
 		DB::table('counters')->where('id', 2)->increment('n');
