@@ -9,6 +9,7 @@ use Doctrine\ORM\EntityManagerInterface;
 use Doctrine\ORM\PersistentCollection;
 use RedisLock\Symfony\Reload\TouchedEntities;
 use RedisLock\Symfony\Reload\Unflushed;
+use Throwable;
 use WeakMap;
 
 /**
@@ -98,15 +99,46 @@ final class Entities
 		return Unflushed::isAnyScheduled($manager) || self::findChanged($manager) !== null;
 	}
 
-	/** Returns the first loaded entity that the application has changed. This compares all of them. */
-	public static function findChanged(EntityManagerInterface $manager): ?object
+	/**
+	 * Returns the first loaded entity that the application has changed. This compares all of them.
+	 *
+	 * @param WeakMap<object, string> $decoded the state in which earlier searches have found an entity only decoded,
+	 *        which spares its postLoad listeners another call
+	 */
+	public static function findChanged(EntityManagerInterface $manager, WeakMap $decoded = new WeakMap()): ?object
 	{
 		foreach (TouchedEntities::in($manager) as $entity) {
+			$state = self::differences($manager, $entity);
+			if ($state !== null && $state === ($decoded[$entity] ?? null)) {
+				continue;
+			}
 			if (self::isChanged($manager, $entity)) {
 				return $entity;
 			}
+			if ($state !== null) {
+				$decoded[$entity] = $state;
+			}
 		}
 		return null;
+	}
+
+	/** @return string|null the columns that differ from the original data, with both values. null: none, or unknown */
+	private static function differences(EntityManagerInterface $manager, object $entity): ?string
+	{
+		$class = $manager->getClassMetadata($entity::class);
+		$original = $manager->getUnitOfWork()->getOriginalEntityData($entity);
+		$pairs = [];
+		foreach (Unflushed::fieldsOf($manager, $entity, ifPersisted: true) as $field) {
+			if (!isset($class->fieldMappings[$field])) {
+				return null;
+			}
+			$pairs[$field] = [$original[$field], $class->getFieldValue($entity, $field)];
+		}
+		try {
+			return $pairs === [] ? null : serialize($pairs);
+		} catch (Throwable) {
+			return null;
+		}
 	}
 
 	/** @return array<int, object> those of the identity map, and the new ones */

@@ -27,7 +27,7 @@ final class FormSteps
 		'removeImage', 'detachImage', 'clearInListener', 'flushInListener', 'rejectInListener', 'submitInListener',
 		'renameImage', 'chooseImage', 'editVariants', 'editDataObject', 'import', 'importAndFlush', 'importAndClear',
 		'importAndRemove', 'importNew', 'importUnchanged', 'importDryRun', 'importCards', 'validate',
-		'validate', 'validate', 'validateAll',
+		'validate', 'validate', 'validateAll', 'importUnchangedCards',
 	];
 
 	public function __construct(
@@ -139,9 +139,13 @@ final class FormSteps
 	public function importCards(): array
 	{
 		$submit = fn (Card $card, int $row) => $this->renumber($card, $row, (string) ((int) $card->number + 1));
-		$errors = $this->importEach($this->all(Card::class), $submit);
-		$this->entities->clear();
-		return $errors;
+		return $this->importEach($this->all(Card::class), $submit);
+	}
+
+	public function importUnchangedCards(): array
+	{
+		$submit = fn (Card $card, int $row) => $this->renumber($card, $row, $card->number);
+		return $this->importEach($this->all(Card::class), $submit);
 	}
 
 	public function importAndClear(): array
