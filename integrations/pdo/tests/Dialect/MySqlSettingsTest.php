@@ -1,0 +1,73 @@
+<?php
+declare(strict_types=1);
+
+namespace RedisLock\Pdo\Tests\Dialect;
+
+use PDO;
+use PDOStatement;
+use PHPUnit\Framework\Attributes\TestWith;
+use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\StaleFenceException;
+use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Tests\Support\Server;
+use RedisLock\Pdo\Writes\FencedConnection;
+use RedisLock\Pdo\Writes\FenceTable;
+use RedisLock\Pdo\Writes\Scope;
+
+/** Settings and proxies that change what our own statements mean. */
+final class MySqlSettingsTest extends TestCase
+{
+	/** MySQL has no sequences, but the job is rejected before it finds that out. */
+	#[TestWith(['CREATE TEMPORARY SEQUENCE numbers'], 'mysql, a temporary sequence')]
+	#[TestWith(['SET sql_select_limit = 0'], 'mysql, no rows')]
+	public function testAStaleJobIsRejectedAfter(string $statement): void
+	{
+		$server = Server::fresh('mysql');
+		$pdo = $server->connect();
+		$fenced = new FencedConnection(new FenceTable($pdo, 'redislock_fences', ''), 'main', fn () => false);
+		$execute = static fn (string $sql) => $fenced->statement($sql, static fn () => $pdo->exec($sql));
+		$scope = Scope::open([new Claim('a', 5)], ['main']);
+		try {
+			array_map($execute, ['BEGIN', 'UPDATE writes SET value = 1']);
+			(new FenceGuard($server->connect()))->claim('a', 6);
+			array_map($execute, [$statement, 'COMMIT']);
+			$this->fail('the job was not rejected');
+		} catch (StaleFenceException) {
+			$this->assertEquals(0, $server->connect()->query('SELECT SUM(value) FROM writes')->fetchColumn());
+		} finally {
+			$scope->close();
+			$pdo->exec('ROLLBACK');
+		}
+	}
+
+	/** By default, ProxySQL turns autocommit on for a plain SELECT outside a transaction. This imitates that rule. */
+	#[TestWith([], 'mysql')]
+	public function testOnceJoinsTheTransactionOfAConnectionWithoutAutocommitBehindAProxy(): void
+	{
+		$server = Server::fresh('mysql');
+		$pdo = new class ($server->dsn, null, null, [PDO::ATTR_AUTOCOMMIT => false]) extends PDO {
+			public function exec(string $statement): int|false
+			{
+				$this->route($statement);
+				return parent::exec($statement);
+			}
+
+			public function prepare(string $query, array $options = []): PDOStatement|false
+			{
+				$this->route($query);
+				return parent::prepare($query, $options);
+			}
+
+			private function route(string $sql): void
+			{
+				if (!$this->inTransaction()) {
+					parent::exec('SET autocommit = ' . preg_match('/^SELECT (?!.* (FOR UPDATE|SHARE MODE)$)/', $sql));
+				}
+			}
+		};
+		(new FenceGuard($pdo))->once('a', 5, 'id', static fn () => $pdo->exec('UPDATE writes SET value = 1'));
+		$pdo->exec('ROLLBACK');
+		$this->assertEquals(0, $server->connect()->query('SELECT SUM(value) FROM writes')->fetchColumn());
+	}
+}
