@@ -260,6 +260,14 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		$this->assertWorksWith(0);
 	}
 
+	public function testAPrefixThatAnItemSetsDoesNotStopTheLaterItems(): void
+	{
+		$this->openAs('eloquent', 'sqlite');
+		$credit = fn (string $shop) => [$this->db->connection->setTablePrefix($shop), $this->db->add()];
+		$this->fenced->each('a', ['north_', 'south_'], $credit);
+		$this->assertSame(2, $this->stored());
+	}
+
 	#[TestWith([true])]
 	#[TestWith([false])]
 	public function testEloquentMayDisconnectButIsRefusedAfterAPurge(bool $hasModels): void
