@@ -12,6 +12,7 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Pdo\Fenced;
 use RedisLock\Pdo\NotInTransactionException;
+use RedisLock\Pdo\Tests\Manual\Account;
 use RedisLock\Pdo\Tests\Support\Db;
 use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
 
@@ -50,6 +51,41 @@ final class FencedCallDbalSessionTest extends FencedCallTestCase
 			$this->assertSame(0, $this->fenced->run('a', fn () => $this->db->add(0)));
 		}
 		$this->assertTrue($this->fenced->run('a', fn () => $this->pay($this->db->add(...))));
+	}
+
+	#[DataProvider('connections')]
+	public function testARollbackThatFollowsTheLossDoesNotHideIt(string $kind, string $driver): void
+	{
+		$this->openAs($kind, $driver);
+		$work = function (): void {
+			$this->db->connection->beginTransaction();
+			try {
+				$this->db->add(1, $this->kill(...));
+			} finally {
+				$this->db->connection->rollBack();
+			}
+		};
+		$this->assertThrows(ConnectionLost::class, '', fn () => $this->fenced->run('a', $work));
+	}
+
+	#[DataProvider('connections')]
+	public function testAFlushDoesNotHideTheLoss(string $kind, string $driver): void
+	{
+		$this->openAs($kind, $driver);
+		$manager = $this->db->newEntityManager();
+		$manager->getEventManager()->addEventListener('postUpdate', new class ($this->kill(...)) {
+			public function __construct(private readonly Closure $kill)
+			{
+			}
+
+			public function postUpdate(): void
+			{
+				($this->kill)();
+			}
+		});
+		$fenced = Fenced::on($manager, $this->redis->client());
+		$credit = fn () => $manager->find(Account::class, 1)->cents++;
+		$this->assertThrows(ConnectionLost::class, '', fn () => $fenced->run('a', $credit));
 	}
 
 	#[DataProvider('connections')]
