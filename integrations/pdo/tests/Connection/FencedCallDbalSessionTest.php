@@ -118,6 +118,17 @@ final class FencedCallDbalSessionTest extends FencedCallTestCase
 	}
 
 	#[DataProvider('connections')]
+	public function testTheRetryIsNotMarkedForRollback(string $kind, string $driver): void
+	{
+		$this->openAs($kind, $driver);
+		// Without savepoints, which is its default, DBAL 3 sets this mark whenever a nested transaction fails.
+		$marks = fn () => [$this->db->connection->setRollbackOnly(), $this->db->add(1, $this->kill(...))];
+		$this->assertThrows(ConnectionLost::class, '', fn () => $this->fenced->run('a', $marks));
+		$this->fenced->run('a', $this->db->add(...));
+		$this->assertSame(1, $this->stored());
+	}
+
+	#[DataProvider('connections')]
 	public function testAHealthySessionIsKept(string $kind, string $driver): void
 	{
 		$this->openAs($kind, $driver);
