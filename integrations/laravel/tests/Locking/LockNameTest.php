@@ -50,6 +50,7 @@ final class LockNameTest extends RunTestCase
 			static fn () => new Fenced('a', 'b'),
 			static fn () => new Fenced('a', 60, 'b'),
 			static fn () => Fenced::writes('a', 'b'),
+			static fn () => Fenced::writes('wallet', 7),
 			static fn () => Fenced::writes(['a'], ['b']),
 			static fn () => Fenced::writes('a', collect(['b'])),
 			static fn () => Fenced::writes('a', Str::uuid()),
