@@ -134,6 +134,7 @@ final class FlushTest extends EditingTestCase
 	#[TestWith(['a changed property', true])]
 	#[TestWith(['a value for a property', true])]
 	#[TestWith(['a context', true])]
+	#[TestWith(['a stored entity against the input', true])]
 	public function testInProductionAViolationMayComeBeforeTheValidValidation(string $first, bool $isRefused): void
 	{
 		$this->start();
@@ -146,6 +147,7 @@ final class FlushTest extends EditingTestCase
 			$this->assertCount(1, match ($first) {
 				'a stored entity' => $validator->validate($post, groups: ['publish']),
 				'a new entity' => $validator->validate(new Comment('too long')),
+				'a stored entity against the input' => $validator->validate($post, new Assert\IsNull()),
 				'a plain value' => $validator->validate('', new Assert\NotBlank()),
 				'a changed property' => $validator->validateProperty($post, 'title', ['publish']),
 				'a value for a property' => $validator->validatePropertyValue($post, 'title', 'too long'),
@@ -154,6 +156,20 @@ final class FlushTest extends EditingTestCase
 			$post->attempts++;
 			$validator->validate($post);
 		});
+	}
+
+	public function testAFailedPreconditionUsesUpNoFurtherComparisons(): void
+	{
+		$this->start();
+		$this->app->other->exec("WITH RECURSIVE ids (id) AS (SELECT 3 UNION ALL SELECT id + 1 FROM ids WHERE id < 1400)
+			INSERT INTO edit_authors (id, name, visits) SELECT id, '', 0 FROM ids");
+		$reject = fn () => $this->app->service('validator')->validate($this->post(), groups: ['publish']);
+		$this->assertThrows('flush: false', fn () => $this->fenced(function () use ($reject): void {
+			$authors = $this->app->entities->getRepository(Author::class)->findAll();
+			$reject();
+			$authors[1]->visits++;
+			$reject();
+		}));
 	}
 
 	public function testAValidationWithoutALockIsOnlyPassedOn(): void
