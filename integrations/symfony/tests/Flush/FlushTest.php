@@ -254,6 +254,21 @@ final class FlushTest extends EditingTestCase
 		$this->assertSame([$changes], array_column($this->notices(), 'changes'));
 	}
 
+	public function testAnInvalidFormIsFollowedThroughAnyNumberOfReferences(): void
+	{
+		$this->start();
+		$author = $this->author();
+		for ($i = 0; $i < 30; $i++) {
+			[$mentor, $author] = [$author, new Author()];
+			$author->mentor = $mentor;
+		}
+		$this->app->service('forms')->createBuilder(data: $author)
+			->add('visits', options: ['property_path' => str_repeat('mentor.', 30) . 'visits'])
+			->getForm()->submit(['visits' => '5', 'extra' => 'is invalid']);
+		$this->assertThrows('invalid form', fn () => $this->fenced(static fn () => null));
+		$this->assertStored();
+	}
+
 	#[TestWith(['post.plainPin'])]
 	#[TestWith(['[posts][0].title'])]
 	public function testAPropertyPathMayLeadToTheEntity(string $path): void

@@ -19,6 +19,9 @@ class Author
 	#[ORM\Column]
 	public int $visits = 0;
 
+	/** Not mapped. A form follows it like an association. */
+	public ?Author $mentor = null;
+
 	#[ORM\PostLoad, ORM\PreUpdate, ORM\PostUpdate]
 	public function rotate(): void
 	{
