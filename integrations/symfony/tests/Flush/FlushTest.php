@@ -25,6 +25,7 @@ use Symfony\Component\Form\FormEvents;
 use Symfony\Component\Form\FormInterface;
 use Symfony\Component\HttpFoundation\Request;
 use Symfony\Component\Validator\Constraints as Assert;
+use Symfony\Component\Validator\Validator\RecursiveValidator;
 use WeakReference;
 
 /** A flush of the bundle saves everything or throws, and flush: false leaves it to the callback. */
@@ -181,6 +182,12 @@ final class FlushTest extends EditingTestCase
 		$this->assertCount(1, $validator->validate(new Comment('too long')));
 		$services = (fn (): array => $this->privates)->call($this->app->service('kernel')->getContainer());
 		$this->assertNotContains(FlushGuard::class, array_map(get_debug_type(...), $services));
+	}
+
+	public function testTheApplicationsOwnValidatorKeepsItsClass(): void
+	{
+		$this->start(settings: ['validator' => RecursiveValidator::class]);
+		$this->assertInstanceOf(RecursiveValidator::class, $this->app->service('validator'));
 	}
 
 	public function testTheFlushingCallOnlyStartsAfterAValidForm(): void
