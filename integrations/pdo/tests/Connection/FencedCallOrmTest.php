@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Tests\Connection;
 
+use Doctrine\Common\Collections\ArrayCollection;
 use Doctrine\ORM\Decorator\EntityManagerDecorator;
 use Doctrine\ORM\EntityManager;
 use Doctrine\ORM\EntityManagerInterface;
@@ -184,6 +185,14 @@ final class FencedCallOrmTest extends FencedCallTestCase
 		$this->assertThrows(Exception::class, 'transaction', fn () => $this->fenced->run('a', $pay));
 		$this->fenced = Fenced::on($this->manager = Db::entityManager($this->server->dsn), $this->redis->client());
 		$this->assertSame([false, 1], [$this->fenced->run('a', $pay), $this->stored()]);
+	}
+
+	public function testACollectionIsAListOfParts(): void
+	{
+		$this->start('sqlite');
+		$pay = fn (mixed $id) => $this->fenced->run('a', fn () => $this->fenced->once($id, $this->credit(...)));
+		$ids = [new ArrayCollection(['fee', 1]), new ArrayCollection(['fee', 2]), 'fee:2'];
+		$this->assertSame([[true, true, false], 2], [array_map($pay, $ids), $this->stored()]);
 	}
 
 	#[DataProviderExternal(Server::class, 'all')]

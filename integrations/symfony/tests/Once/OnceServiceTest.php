@@ -3,6 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Once;
 
+use Doctrine\Common\Collections\ArrayCollection;
 use Doctrine\DBAL\Exception as DbalException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
@@ -87,6 +88,17 @@ final class OnceServiceTest extends WebhookTestCase
 			array_push($results, $once(['fee', '2027-01', 7]), $once(['fee', 8]), $once('fee:8'));
 		});
 		$this->assertSame([[false, true, false, true, false, false, true, false], 250], [$results, $this->cents()]);
+	}
+
+	public function testACollectionIsAListOfParts(): void
+	{
+		$this->start('bus');
+		$run = fn (int $id): bool => $this->service()->run(new ArrayCollection(['fee', $id]), $this->charge(...));
+		$results = [$run(1), $run(2), $run(1)];
+		$this->consume(function () use (&$results): void {
+			$results[] = $this->lock()->once(new ArrayCollection(['fee', 2]), $this->charge(...));
+		});
+		$this->assertSame([[true, true, false, false], 500], [$results, $this->cents()]);
 	}
 
 	#[TestWith([['fee', null]])]
