@@ -9,7 +9,6 @@ use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Pdo\Fenced;
 use RedisLock\Pdo\Tests\Manual\Account;
-use RedisLock\Pdo\Tests\Manual\Job;
 use RedisLock\Pdo\Tests\Support\Db;
 use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
 use RedisLock\Pdo\Tests\Support\Locks;
@@ -41,7 +40,7 @@ final class FencedCallManualTest extends FencedCallTestCase
 		$status = fn () => $this->pdo->query('SELECT status FROM job')->fetchColumn();
 		$entityManager = Db::entityManager($this->server->dsn);
 		$fenced = Fenced::on($entityManager, $this->redis->client());
-		$job = $entityManager->find(Job::class, 5);
+		$jobId = 5;
 		$work = fn () => [$entityManager->clear(), $this->assertSame('running', $status())];
 		require __DIR__ . '/../Manual/orm_job.php';
 		$this->assertSame('done', $status());
