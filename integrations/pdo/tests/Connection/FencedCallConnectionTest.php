@@ -260,6 +260,16 @@ final class FencedCallConnectionTest extends FencedCallTestCase
 		$this->assertWorksWith(0);
 	}
 
+	public function testAPrefixThatTheCallbackSetsDoesNotRefuseANewId(): void
+	{
+		$this->openAs('eloquent', 'sqlite');
+		$this->fenced->run('a', function (): void {
+			$this->db->connection->setTablePrefix('north_');
+			$this->assertTrue($this->fenced->once(['invoice', 1], $this->db->add(...)));
+		});
+		$this->assertSame(1, $this->stored());
+	}
+
 	public function testAPrefixThatAnItemSetsDoesNotStopTheLaterItems(): void
 	{
 		$this->openAs('eloquent', 'sqlite');
