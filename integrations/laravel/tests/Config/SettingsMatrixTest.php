@@ -148,7 +148,7 @@ final class SettingsMatrixTest extends DatabaseTestCase
 			...$prefix('Fenced::', array_column($options, 'name')),
 		];
 		$covered = array_map(static fn (string $row) => explode(', ', $row)[0], array_keys([...self::rows()]));
-		$this->assertSame([], array_values(array_diff($wanted, $covered)));
+		$this->assertSame([], array_values(array_diff($wanted, $covered)), 'Add a row for each of these to rows()');
 	}
 
 	private static function defaults(): iterable
