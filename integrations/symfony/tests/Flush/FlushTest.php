@@ -25,6 +25,7 @@ use Symfony\Component\Form\FormEvents;
 use Symfony\Component\Form\FormInterface;
 use Symfony\Component\HttpFoundation\Request;
 use Symfony\Component\Validator\Constraints as Assert;
+use Symfony\Component\Validator\ConstraintViolation;
 use Symfony\Component\Validator\Validator\RecursiveValidator;
 use WeakReference;
 
@@ -156,6 +157,16 @@ final class FlushTest extends EditingTestCase
 			});
 			$post->attempts++;
 			$validator->validate($post);
+		});
+	}
+
+	public function testInProductionAViolationThatTheApplicationAddsCountsToo(): void
+	{
+		$this->start();
+		$this->assertCountsUnless(true, function (): void {
+			$this->post()->attempts++;
+			$violations = $this->app->service('validator')->validate($this->post());
+			$violations->add(new ConstraintViolation('is taken', null, [], null, 'title', null));
 		});
 	}
 
