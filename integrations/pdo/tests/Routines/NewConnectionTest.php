@@ -106,6 +106,27 @@ final class NewConnectionTest extends TestCase
 	}
 
 	#[TestWith([], 'pgsql')]
+	public function testTheRoleMayChangeAfterAJobThatHasOnlyWritten(): void
+	{
+		$this->prepare('CREATE FUNCTION request.bump() ' . self::BUMP . '; CREATE VIEW request.bumps AS SELECT '
+			. 'request.bump(); CREATE ROLE request; GRANT ALL ON writes, redislock_fences TO request; '
+			. 'REVOKE SELECT ON pg_proc FROM PUBLIC');
+		$this->cleanUp[] = 'GRANT SELECT ON pg_proc TO PUBLIC; DROP OWNED BY request; DROP ROLE request';
+		$afterWrite = function (string $role, string $nextRole): Job {
+			$job = new Job($this->recorder(), 5);
+			$job->pdo->exec("SET ROLE $role");
+			$job->run('UPDATE writes SET value = 0');
+			$job->pdo->exec("SET ROLE $nextRole");
+			return $job;
+		};
+		$this->assertSame(1, $afterWrite('NONE', 'request')->run('SELECT id FROM writes ORDER BY id'));
+		$stale = $afterWrite('request', 'NONE');
+		(new FenceGuard($this->server->connect()))->claim('a', 6);
+		$this->assertSame('rejected', Story::resultOf(static fn () => $stale->run('SELECT * FROM bumps')));
+		$this->assertSame(0, $this->written());
+	}
+
+	#[TestWith([], 'pgsql')]
 	public function testBuiltInFunctionsNeedNoSearchForCodeButANewOneIsStillFound(): void
 	{
 		$this->prepare('CREATE SEQUENCE request.numbers');
