@@ -17,6 +17,7 @@ use RedisLock\Tests\Support\Php;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Console\Tester\CommandTester;
 use Symfony\Component\HttpFoundation\Request;
+use TypeError;
 use ValueError;
 
 #[Group('fence')]
@@ -99,6 +100,22 @@ final class OnceServiceTest extends WebhookTestCase
 			$results[] = $this->lock()->once(new ArrayCollection(['fee', 2]), $this->charge(...));
 		});
 		$this->assertSame([[true, true, false, false], 500], [$results, $this->cents()]);
+	}
+
+	public function testNoOtherIterableIsAListOfParts(): void
+	{
+		$this->start('bus');
+		// A call from array_map() has no strict types.
+		$run = fn (object $id): bool => array_map($this->service()->run(...), [$id], [$this->charge(...)])[0];
+		$event = simplexml_load_string('<event><id>7</id></event>');
+		$this->assertSame([true, false], [$run($event->id), $run($event->id)]);
+		// Its keys repeat, so an array of it would lack the customer.
+		$parts = static function (): iterable {
+			yield from ['customer', 1];
+			yield from ['month', 5];
+		};
+		$this->expectException(TypeError::class);
+		$run($parts());
 	}
 
 	#[TestWith([['fee', null]])]
