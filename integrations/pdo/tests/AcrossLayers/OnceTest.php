@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Pdo\Tests\AcrossLayers;
 
 use Closure;
+use Doctrine\Common\Collections\ArrayCollection;
 use PDOException;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
@@ -116,6 +117,14 @@ final class OnceTest extends TestCase
 		// Plain PHP cannot stop a statement.
 		$this->assertSame($isFramework ? 0 : 4, $this->value());
 		$this->assertTrue($this->writeOnce('id0'));
+	}
+
+	public function testFenceGuardTakesACollectionAsAListOfParts(): void
+	{
+		$pdo = Server::fresh('sqlite')->connect();
+		$once = static fn (mixed $id): bool => (new FenceGuard($pdo))->once('a', 5, $id, static fn () => null);
+		$ids = [new ArrayCollection(['fee', 1]), new ArrayCollection(['fee', 2]), 'fee:2'];
+		$this->assertSame([true, true, false], array_map($once, $ids));
 	}
 
 	#[DataProviderExternal(Server::class, 'all')]
