@@ -6,6 +6,8 @@ namespace RedisLock\Pdo\Tests\Connection;
 
 use Closure;
 use Doctrine\DBAL\Exception\ConnectionLost;
+use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\OptimisticLockException;
 use DomainException;
 use Exception;
 use PHPUnit\Framework\Attributes\DataProvider;
@@ -72,20 +74,26 @@ final class FencedCallDbalSessionTest extends FencedCallTestCase
 	public function testAFlushDoesNotHideTheLoss(string $kind, string $driver): void
 	{
 		$this->openAs($kind, $driver);
-		$manager = $this->db->newEntityManager();
-		$manager->getEventManager()->addEventListener('postUpdate', new class ($this->kill(...)) {
-			public function __construct(private readonly Closure $kill)
-			{
-			}
-
-			public function postUpdate(): void
-			{
-				($this->kill)();
-			}
-		});
+		$manager = $this->managerThatLosesItsCommit();
 		$fenced = Fenced::on($manager, $this->redis->client());
 		$credit = fn () => $manager->find(Account::class, 1)->cents++;
 		$this->assertThrows(ConnectionLost::class, '', fn () => $fenced->run('a', $credit));
+	}
+
+	#[DataProvider('connections')]
+	public function testACallbackThatWrapsTheConflictOfAFlushDoesNotHideTheLoss(string $kind, string $driver): void
+	{
+		$this->openAs($kind, $driver);
+		$manager = $this->managerThatLosesItsCommit();
+		$credit = static function () use ($manager): void {
+			$manager->find(Account::class, 1)->cents++;
+			try {
+				$manager->flush();
+			} catch (OptimisticLockException $conflict) {
+				throw new DomainException('try again', 0, $conflict);
+			}
+		};
+		$this->assertThrows(ConnectionLost::class, '', fn () => $this->fenced->run('a', $credit));
 	}
 
 	#[DataProvider('connections')]
@@ -169,6 +177,22 @@ final class FencedCallDbalSessionTest extends FencedCallTestCase
 		$this->open($driver);
 		$this->db = Db::open($kind, $this->server->dsn);
 		$this->fenced = Fenced::on($this->db->connection, $this->redis->client());
+	}
+
+	private function managerThatLosesItsCommit(): EntityManagerInterface
+	{
+		$manager = $this->db->newEntityManager();
+		$manager->getEventManager()->addEventListener('postUpdate', new class ($this->kill(...)) {
+			public function __construct(private readonly Closure $kill)
+			{
+			}
+
+			public function postUpdate(): void
+			{
+				($this->kill)();
+			}
+		});
+		return $manager;
 	}
 
 	private function pay(Closure $work): bool
