@@ -117,9 +117,9 @@ final class LazyLoggerTest extends TestCase
 					'messenger' => ['transports' => ['async' => 'doctrine://default']],
 				]);
 				$entities = [
-			'dir' => __DIR__ . '/../Fence/App/Entity',
-			'prefix' => 'RedisLock\Symfony\Tests\Fence\App\Entity',
-		];
+					'dir' => __DIR__ . '/../Fence/App/Entity',
+					'prefix' => 'RedisLock\Symfony\Tests\Fence\App\Entity',
+				];
 				$container->loadFromExtension('doctrine', [
 					'dbal' => ['url' => 'sqlite:///:memory:'],
 					'orm' => ['mappings' => ['App' => $entities]],

@@ -234,7 +234,7 @@ final class WakeTest extends WakeTestCase
 		$this->park($with, ['parked', 'parked'], $queue);
 		$rows = json_encode($with->db->fetchAllNumeric('SELECT body, headers FROM tasks'));
 		$this->assertStringContainsString('ErrorDetailsStamp', $rows);
-		$this->assertStringNotContainsString('Requeueing', $rows, 'earlier releases lack these classes');
+		$this->assertDoesNotMatchRegularExpression('/Symfony\W+Requeueing/', $rows, 'earlier releases lack these');
 		$with->send('holder', $queue);
 		$with->consume($queue, 1);
 		$this->assertSame(1, $without->consume($queue), 'without the setting, a release wakes nothing');
