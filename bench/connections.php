@@ -42,7 +42,7 @@ final class Counter
 		$own = "$folder/" . basename($socket);
 		$this->relayed = str_replace($match[1], $driver === 'pgsql' ? $folder : $own, $this->dsn);
 		$this->counts = "$folder/$driver.counts";
-		$command = [PHP_BINARY, __DIR__ . '/grown_app/relay.php', $own, $socket, $this->counts];
+		$command = [PHP_BINARY, __DIR__ . '/grown_app/relay.php', $own, $socket, $this->counts, '0'];
 		$this->relay = proc_open($command, [['pipe', 'r']], $this->pipes) ?: throw new RuntimeException('No relay');
 	}
 
