@@ -170,6 +170,31 @@ final class FlushTest extends EditingTestCase
 		});
 	}
 
+	#[TestWith(['before', true])]
+	#[TestWith(['after', true])]
+	#[TestWith(['never', false])]
+	public function testAnImportKeepsOnlyTheResultsThatCanStillCount(string $addsViolation, bool $isRefused): void
+	{
+		$this->start();
+		$validator = $this->app->service('validator');
+		$this->assertCountsUnless($isRefused, function () use ($validator, $addsViolation): void {
+			$violation = new ConstraintViolation('is taken', null, [], null, 'title', null);
+			$this->post()->attempts++;
+			$held = $validator->validate($this->post());
+			if ($addsViolation === 'before') {
+				$validator->validate($this->post())->add($violation);
+			}
+			$dropped = WeakReference::create($validator->validate('x', new Assert\NotBlank()));
+			for ($row = 0; $row < 300; $row++) {
+				$validator->validate('x', new Assert\NotBlank());
+			}
+			$this->assertNull($dropped->get());
+			if ($addsViolation === 'after') {
+				$held->add($violation);
+			}
+		});
+	}
+
 	public function testAFailedPreconditionUsesUpNoFurtherComparisons(): void
 	{
 		$this->start();
