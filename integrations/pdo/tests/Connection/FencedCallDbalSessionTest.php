@@ -93,7 +93,7 @@ final class FencedCallDbalSessionTest extends FencedCallTestCase
 				throw new DomainException('try again', 0, $conflict);
 			}
 		};
-		$this->assertThrows(ConnectionLost::class, '', fn () => $this->fenced->run('a', $credit));
+		$this->assertThrows(ConnectionLost::class, 'try again', fn () => $this->fenced->run('a', $credit));
 	}
 
 	#[DataProvider('connections')]
