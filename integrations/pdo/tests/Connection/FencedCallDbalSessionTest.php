@@ -85,15 +85,22 @@ final class FencedCallDbalSessionTest extends FencedCallTestCase
 	{
 		$this->openAs($kind, $driver);
 		$manager = $this->managerThatLosesItsCommit();
-		$credit = static function () use ($manager): void {
+		// ORM 2 throws ConnectionLost itself, so the callback has nothing to wrap there.
+		$wrapped = null;
+		$credit = static function () use ($manager, &$wrapped): void {
 			$manager->find(Account::class, 1)->cents++;
 			try {
 				$manager->flush();
 			} catch (OptimisticLockException $conflict) {
-				throw new DomainException('try again', 0, $conflict);
+				throw $wrapped = new DomainException('try again', 0, $conflict);
 			}
 		};
-		$this->assertThrows(ConnectionLost::class, 'try again', fn () => $this->fenced->run('a', $credit));
+		try {
+			$this->fenced->run('a', $credit);
+			$this->fail('The call has returned');
+		} catch (ConnectionLost $lost) {
+			$this->assertSame($wrapped !== null, str_contains($lost->getMessage(), 'try again'));
+		}
 	}
 
 	#[DataProvider('connections')]
