@@ -11,16 +11,24 @@ use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Server;
 
-/** The manual's remedy for a worker that hangs in a transaction on PostgreSQL. */
+/** The manual's remedy for a worker that hangs in a transaction. */
 final class IdleTransactionTest extends TestCase
 {
 	use Failures;
 
-	public function testTheNextHolderContinuesAndTheHangingOneCannotCommit(): void
-	{
-		$server = Server::fresh('pgsql');
+	#[TestWith(['pgsql', "idle_in_transaction_session_timeout = '2s'", 'connection'])]
+	#[TestWith(['mysql', 'idle_transaction_timeout = 2', 'gone away'])]
+	public function testTheNextHolderContinuesAndTheHangingOneCannotCommit(
+		string $driver,
+		string $setting,
+		string $error,
+	): void {
+		$server = Server::fresh($driver);
 		[$hanging, $next] = [$server->connect(), $server->connect()];
-		$hanging->exec("SET idle_in_transaction_session_timeout = '2s'");
+		if ($driver === 'mysql' && !str_contains($next->query('SELECT VERSION()')->fetchColumn(), 'MariaDB')) {
+			$this->markTestSkipped('only MariaDB has this setting');
+		}
+		$hanging->exec("SET $setting");
 		$write = 'UPDATE writes SET value = value + 1 WHERE id = 1';
 		$fence = time() * 1_000_000;
 		$hasRun = null;
@@ -29,7 +37,7 @@ final class IdleTransactionTest extends TestCase
 			$hasRun = (new FenceGuard($next))->once('a', $fence + 1, 'x', static fn () => $next->exec($write));
 		};
 		$first = static fn () => (new FenceGuard($hanging))->once('a', $fence, 'x', $hang);
-		$this->assertFails(PDOException::class, 'connection', $first);
+		$this->assertFails(PDOException::class, $error, $first);
 		$this->assertTrue($hasRun);
 		$this->assertSame(1, $next->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
 	}

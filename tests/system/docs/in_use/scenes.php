@@ -7,7 +7,7 @@ declare(strict_types=1);
 const SNAPSHOTS = ['save' => ['3600', '1']];
 
 /** The ways in which a page tells its reader to wait for the first append-only file. */
-const WAIT_FOR_FILE = '/Wait until|let it finish|Once `INFO persistence` shows/';
+const WAIT_FOR_FILE = '/Wait until|Once `INFO persistence` shows/';
 
 function persistence(string $scene, Section $section): void
 {
