@@ -9,6 +9,7 @@ use Doctrine\DBAL\Exception\DeadlockException;
 use DomainException;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Symfony\Fenced;
 use RedisLock\Symfony\Tests\Fence\Webhook\Entity\Receipt;
 use RedisLock\Symfony\Tests\Fence\Webhook\Entity\Wallet;
 use RedisLock\Symfony\Tests\Fence\Webhook\WebhookTestCase;
@@ -21,6 +22,7 @@ use Symfony\Component\Console\Output\NullOutput;
 use Symfony\Component\HttpFoundation\Response;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
+use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
 
 /** What the next message, request or failure listener finds after a rollback. */
 #[Group('fence')]
@@ -130,6 +132,28 @@ final class OnceFailureTest extends WebhookTestCase
 		$session = $this->session('pgsql');
 		$fates = $this->consume($this->chargeAndFailOnce(fn ($callback) => $this->lock()->once('id', $callback)));
 		$this->assertSame([['DomainException', 'handled'], $session], [$fates, $this->session('pgsql')]);
+	}
+
+	/** The next message could otherwise make a payment, and only fail at its first query. */
+	#[TestWith(['pgsql'])]
+	#[TestWith(['mysql'])]
+	public function testTheNextMessageDoesNotInheritASessionThatHasEndedUnnoticed(string $driver): void
+	{
+		$this->start('bus', $driver);
+		$attempts = 0;
+		$work = function () use ($driver, &$attempts): void {
+			$this->charge();
+			if ($attempts++ === 0) {
+				$id = $this->session($driver);
+				$this->other->exec($driver === 'pgsql' ? "SELECT pg_terminate_backend($id, 30000)" : "KILL $id");
+				throw new UnrecoverableMessageHandlingException();
+			}
+		};
+		$handler = fn () => $this->app->service(Fenced::class)->run('wallet:1', $work);
+		// A transport on the same connection would notice the loss itself.
+		$this->send('broker', $handler);
+		$fates = $this->consume($handler, isFenced: false, transport: 'broker');
+		$this->assertSame([['UnrecoverableMessageHandlingException', 'handled'], 750], [$fates, $this->cents()]);
 	}
 
 	#[TestWith(['default'])]
