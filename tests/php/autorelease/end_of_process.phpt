@@ -15,7 +15,7 @@ require __DIR__ . '/../include/process.inc';
 // PHP itself does not free what is in a cycle when it ends: LeakSanitizer would report that, and not us.
 putenv('ASAN_OPTIONS=' . getenv('ASAN_OPTIONS') . ':detect_leaks=0');
 
-$take = '$lock = client()->lock("job", 60.0); $fence = $lock->acquire(); $fence > 0 || print("not acquired");';
+$take = '$lock = client()->lock("job", 3600.0); $fence = $lock->acquire(); $fence > 0 || print("not acquired");';
 $ends = [
 	'the end of the script' => ['', 0],
 	'exit()' => ['exit(3);', 3],
@@ -51,7 +51,7 @@ foreach ($ends as $what => [$code, $status]) {
 }
 // With the lease far away and the process gone, only the release can have freed it; without autoRelease nobody does.
 foreach ($ends as $what => [$code, $status]) {
-	$ended = run_php(str_replace('60.0)', '60.0, false)', $take) . $code);
+	$ended = run_php(str_replace('3600.0)', '3600.0, false)', $take) . $code);
 	same($status, $ended['status'], "$what, autoRelease off: exit status");
 	same(true, client()->inspect('job')['held'], "$what, autoRelease off: it stays");
 	same(true, client()->forceRelease('job'), "$what, autoRelease off: until somebody removes it");
