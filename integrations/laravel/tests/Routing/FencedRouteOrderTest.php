@@ -81,7 +81,8 @@ final class FencedRouteOrderTest extends RouteTestCase
 	{
 		$this->prepare()->route(others: [$class]);
 		config(['app.key' => str_repeat('k', 32)]);
-		$this->assertRefused('/1', "prependToPriorityList(SubstituteBindings::class, $class::class)");
+		// bootstrap/app.php imports neither class, and PHP would accept a short name in silence.
+		$this->assertRefused('/1', 'prependToPriorityList(' . SubstituteBindings::class . "::class, $class::class)");
 		app(Kernel::class)->addToMiddlewarePriorityBefore(SubstituteBindings::class, $class);
 		$this->assertTrue(Cache::lock('counter:1', 60)->get());
 		$this->withExceptionHandling()->postJson('/1')->assertStatus($status);
