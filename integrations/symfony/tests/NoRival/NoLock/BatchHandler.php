@@ -30,6 +30,12 @@ final class BatchHandler implements BatchHandlerInterface
 		return 4;
 	}
 
+	/** Messenger 8 otherwise ends a batch whenever the clock reaches a new second, so two runs could differ. */
+	private function getIdleTimeout(): ?int
+	{
+		return null;
+	}
+
 	/** @param list<array{Item, Acknowledger}> $jobs */
 	private function process(array $jobs): void
 	{
