@@ -17,6 +17,10 @@ $fence = $holder->acquire();
 same(null, $client->lock('job')->acquire(0.05), 'a waiter has been there');
 $reservation = $queue->reservationBy(fn () => same(true, $holder->release(), 'released'));
 check($reservation !== null, 'the lock is reserved for nobody');
+// As if the withdrawal had been lost. inspect() uses its connection, and so comes after it.
+$client->inspect('job');
+$queue->redis->must('SET', lock_key('job'), $reservation, 'PX', 60000);
+$queue->redis->must('RPUSH', side_key(lock_key('job'), 'wake'), substr($reservation, strlen('handoff:')));
 same(false, $client->inspect('job')['held'], 'inspect() calls it free');
 $second = $client->lock('job', 60.0);
 check($second->acquire() > $fence, 'acquire() without a wait gets it');
