@@ -1,0 +1,12 @@
+-- The answer to a waiter that finds the lock held: {0, left, 0, a hash of the stored fence, a hash of the holder}.
+-- If the holder changes and the fence does not, the holders are clients of another library, whose release wakes nobody.
+-- A reservation and a minimum hold also keep the fence, so they get no hashes.
+local function sighting(holder, left)
+	if string.find(holder, '^handoff:') or string.find(holder, '^minhold:') then
+		return {0, left}
+	end
+	local function hash(text)
+		return tonumber(string.sub(redis.sha1hex(type(text) == 'string' and text or ''), 1, 12), 16)
+	end
+	return {0, left, 0, hash(redis.pcall('GET', KEYS[2])), hash(holder)}
+end
