@@ -136,6 +136,7 @@ static rl_buffer write_again(const rl_endpoint *endpoint)
 	append_option(&dsn, "peer_name", endpoint->peer_name);
 	if (endpoint->kind == RL_ENDPOINT_TLS) {
 		append_option(&dsn, "verify_peer", endpoint->verify_peer ? "1" : "0");
+		append_option(&dsn, "verify_peer_name", endpoint->any_name ? "0" : "1");
 	}
 	return dsn;
 }

@@ -40,6 +40,7 @@ same(0, tool(['ls', "--servers=$byName&timeout=30"])['status'], 'the tool accept
 throws(RedisLock\FailureException::class, fn () => $take("$byName&peer_name=localhost", 1), 'peer_name allows no other');
 $certify($cluster->nodes[2], $ca->issue('IP:127.0.0.2'));
 throws(RedisLock\FailureException::class, fn () => $take($byName, 2), 'a certificate for another address');
+check($take("$byName&timeout=30&verify_peer_name=0", 2) > 0, 'unless no name is checked');
 unset($cluster, $take);
 
 $watched = new Watched($options, tls_options($ca->issue('DNS:localhost,IP:127.0.0.1'), $ca) + $options);
@@ -49,7 +50,11 @@ same(0, tool(['ls', "--servers=$byName&timeout=30&"])['status'], 'the tool reach
 $watched->failOver();
 $watched->settle();
 check(acquire_briefly((new RedisLock\Client($secure($watched->dsn()), prefix()))->lock('job')) > 0, 'the master was replaced');
+$certify($watched->master(), $ca->issue('DNS:elsewhere.example'));
+$take = fn (string $dsn) => acquire_briefly((new RedisLock\Client($dsn, prefix()))->lock('another'));
+check($take($secure($watched->dsn()) . '&verify_peer_name=0') > 0, 'the new master has a certificate of its own');
+throws(RedisLock\FailureException::class, fn () => $take($secure($watched->dsn())), 'which fails the check', 'peer_name');
 done();
 ?>
 --EXPECT--
-80 checks passed
+83 checks passed

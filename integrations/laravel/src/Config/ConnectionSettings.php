@@ -136,6 +136,9 @@ final class ConnectionSettings
 		}
 		$given = TlsOptions::of($this->settings, $this->predis);
 		[$ssl, $isFinal] = TlsOptions::adapt($given, array_column(array_map($this->address(...), $this->nodes), 1));
+		if ($this->service !== null && isset($this->nodes[0]['ssl'])) {
+			$ssl = TlsOptions::withNameCheckOf($ssl, (array) $this->nodes[0]['ssl']);
+		}
 		$nodes = array_map(static fn (array $node) => ($node['ssl'] ?? null) == $given ? ['ssl' => $ssl] + $node : $node, $this->nodes);
 		return [new self($this->name, ['ssl' => $ssl, 'context' => null] + $this->settings, $nodes, $this->predis, $this->service), $isFinal];
 	}

@@ -31,6 +31,7 @@ final class RedisDsn
 		'local_pk' => 'key',
 		'peer_name' => 'peer_name',
 		'verify_peer' => 'verify_peer',
+		'verify_peer_name' => 'verify_peer_name',
 	];
 
 	/** These change neither whom a connection trusts nor whether it is encrypted. */
@@ -134,7 +135,7 @@ final class RedisDsn
 				'The DSN option ssl[%s] is not supported. The supported options are: ssl[%s].',
 				$name,
 				implode('], ssl[', array_keys(self::TLS_OPTIONS)),
-			))] = $name === 'verify_peer' ? self::flag($value) : $value;
+			))] = str_starts_with($name, 'verify_') ? self::flag($value) : $value;
 		}
 		// PHP looks for a key that is not named in the file of the certificate.
 		return isset($options['cert']) ? $options + ['key' => $options['cert']] : $options;
