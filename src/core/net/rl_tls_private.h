@@ -6,7 +6,7 @@
 
 #include <openssl/ssl.h>
 
-enum { RL_TLS_PROBLEM_SIZE = 256 };
+enum { RL_TLS_PROBLEM_SIZE = 448 };
 
 /* Finds OpenSSL, which must be done before it is used. False: there is none. Only a portable build has to look. */
 #ifdef REDISLOCK_LOADS_OPENSSL
