@@ -13,6 +13,7 @@
 typedef struct rl_lock_set {
 	int count;        /* RL_LOCK_BATCH_MAX at most */
 	rl_lock *locks;   /* sorted by their keys */
+	bool found_lost;  /* the last release found a lock that was no longer ours, even if it returned a failure */
 	/* Has a held lock renewed in the background until then. False: no memory. NULL: the set does not renew itself. */
 	bool (*keep)(rl_lock *lock, const rl_client *client, int64_t until);
 } rl_lock_set;
