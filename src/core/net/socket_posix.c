@@ -30,6 +30,22 @@ static int keep_off_standard_streams(int fd)
 	return moved;
 }
 
+/* False, with errno: both are closed. */
+static bool keep_pair_off_standard_streams(int pair[2])
+{
+	for (int i = 0; i < 2; i++) {
+		pair[i] = keep_off_standard_streams(pair[i]);
+		if (pair[i] < 0) {
+			const int problem = errno;
+
+			close(pair[1 - i]);
+			errno = problem;
+			return false;
+		}
+	}
+	return true;
+}
+
 #ifdef SOCK_CLOEXEC
 
 int rl_socket_make(int family)
@@ -39,7 +55,7 @@ int rl_socket_make(int family)
 
 bool rl_socket_pair(int pair[2])
 {
-	return socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0;
+	return socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0 && keep_pair_off_standard_streams(pair);
 }
 
 #else
@@ -68,7 +84,7 @@ int rl_socket_make(int family)
 
 bool rl_socket_pair(int pair[2])
 {
-	if (socketpair(AF_UNIX, SOCK_STREAM, 0, pair) != 0) {
+	if (socketpair(AF_UNIX, SOCK_STREAM, 0, pair) != 0 || !keep_pair_off_standard_streams(pair)) {
 		return false;
 	}
 	set_flags(pair[0], 0);

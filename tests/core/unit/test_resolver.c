@@ -577,6 +577,25 @@ static void the_second_address_is_tried_beside_a_silent_one(void **state)
 	close(good);
 }
 
+/* What a daemon prints would otherwise look like the end of a look-up. */
+static void its_sockets_keep_off_closed_standard_streams(void **state)
+{
+	const pid_t child = fork();
+	int status;
+
+	(void) state;
+	if (child == 0) {
+		int pair[2];
+
+		close(STDIN_FILENO);
+		close(STDOUT_FILENO);
+		close(STDERR_FILENO);
+		_exit(rl_socket_pair(pair) && pair[0] > STDERR_FILENO && pair[1] > STDERR_FILENO ? 0 : 1);
+	}
+	assert_int_equal(waitpid(child, &status, 0), child);
+	assert_int_equal(status, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -593,6 +612,7 @@ int main(void)
 		TEST(a_forked_child_looks_up_for_itself),
 		TEST(a_forked_child_finds_the_lock_free),
 		TEST(the_threads_take_no_signals),
+		TEST(its_sockets_keep_off_closed_standard_streams),
 		TEST(a_connection_waits_for_its_look_up),
 		TEST(a_connection_to_a_name_that_nobody_knows),
 		TEST(a_connection_is_closed_during_its_look_up),
