@@ -147,6 +147,32 @@ function check_tickets(Version $one, Version $two): void
 	}
 }
 
+/** Waiters of both versions compete for one lock. None waits in vain, and the holders follow each other. */
+function check_contention(string $dsn, array $versions, string $what): void
+{
+	$history = tempnam(sys_get_temp_dir(), 'history');
+	$workers = array_map(fn ($version) => $version->worker(<<<'PHP'
+		[$dsn, $history] = $argument;
+		$lock = (new RedisLock\Client($dsn, 'test:', 20.0, 20.0))->lock('hot', 120.0);
+		ready();
+		for ($turns = 0; $turns < 40 && ($fence = $lock->acquire(60.0)) !== null; $turns++) {
+			file_put_contents($history, "$fence\n", FILE_APPEND);
+			usleep(500);
+			file_put_contents($history, "$fence\n", FILE_APPEND);
+			$lock->release(confirm: $turns % 2 === 0);
+			// Some releases then find no waiter.
+			usleep($turns % 8 * 1000);
+		}
+		tell($turns);
+		PHP, [$dsn, $history]), [...$versions, ...$versions]);
+	start_together($workers);
+	same([40, 40, 40, 40], array_map(fn ($worker) => $worker->hear(), $workers), "$what: each has had its turns");
+	$fences = $sorted = array_map(intval(...), file($history));
+	unlink($history);
+	sort($sorted);
+	same([$sorted, 160], [$fences, count(array_unique($fences))], "$what: one holder at a time, with rising fences");
+}
+
 /** @param ?RespConnection $master where waiters queue; a quorum has no queue */
 function check_fleet(string $where, string $dsn, ?RespConnection $master, array $versions, array $kinds): void
 {
@@ -173,6 +199,7 @@ function check_fleet(string $where, string $dsn, ?RespConnection $master, array 
 		}
 		check_holder($peers[$one], $peers[$two], $kinds, $what);
 	}
+	check_contention($dsn, $versions, "$where, {$versions[0]->name} beside {$versions[1]->name}");
 }
 
 $old = Version::lastRelease();
