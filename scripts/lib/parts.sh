@@ -26,7 +26,7 @@ for version in 11 12; do
 done
 define_part symfony  integrations '^integrations/symfony, Symfony '
 define_part packages 'integrations scenarios' \
-	'^integrations/([a-z]+$|pdo on the extension|symfony, the quick start|symfony on (DBAL|the poly))|^Kvrocks|^plain commands'
+	'^integrations/([a-z]+$|pdo on the extension|symfony on (DBAL|the poly))|^Kvrocks'
 define_part faults   scenarios 'fenced writes under faults$|, stalls$|on Galera$|^MySQL: '
 define_part runtimes 'integrations scenarios' '^(the reload|tenants) with |under (Horizon|Octane)$|on RabbitMQ$|^recovery: |on a system in use$'
 define_part manual   scenarios "^the manual's own Composer commands: "

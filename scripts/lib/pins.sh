@@ -11,13 +11,6 @@ pins_of() {
 	if [ -z "${TEST_NEWEST:-}" ] && [ -f "$pin_lists/$1.txt" ]; then cat "$pin_lists/$1.txt"; fi
 }
 
-# pin_the_manual LIST: names the list for the `composer` of a test that follows the manual. With TEST_MANUAL_AS_IS there
-# is none, so that the commands run as the page has them.
-pin_the_manual() {
-	export TEST_MANUAL_PINS=$1
-	[ -z "${TEST_MANUAL_AS_IS:-}" ] || TEST_MANUAL_PINS=''
-}
-
 # wanted_versions LIST: prints a text that changes whenever packages must be installed again.
 wanted_versions() { echo "${TEST_NEWEST:-}"; pins_of "$1"; }
 
@@ -64,7 +57,7 @@ install_packages() (
 		say "installing the Composer packages of $list in ${PWD#"$root/"}"
 		rm -f "$vendor/redislock-installed"
 		if ! output=$(COMPOSER_ROOT_VERSION=dev-main "$root/scripts/lib/pinned-composer" "$list" \
-			"${composer_command:-composer}" -- update --no-progress "${options[@]}" 2>&1 </dev/null {lock}<&-); then
+			"${composer_command:-composer}" --no-progress "${options[@]}" 2>&1 </dev/null {lock}<&-); then
 			tail -n 30 <<<"$output" >&2
 			die "composer update failed"
 		fi

@@ -28,9 +28,9 @@ final class Skeleton
 		symlink(dirname(__DIR__, 4), "$this->folder/redislock");
 		$this->load();
 		$composer = trim((string) shell_exec('command -v composer'));
-		$pinned = escapeshellarg(dirname(__DIR__, 4) . '/scripts/lib/pinned-composer');
-		$list = escapeshellarg((string) getenv('TEST_MANUAL_PINS'));
-		file_put_contents("$this->folder/bin/composer", "#!/bin/sh\nexec $pinned $list php $composer -- \"\$@\"\n");
+		$retry = escapeshellarg(dirname(__DIR__, 4) . '/scripts/lib/retry-download');
+		$settings = 'export COMPOSER_ALLOW_SUPERUSER=1 COMPOSER_NO_INTERACTION=1';
+		file_put_contents("$this->folder/bin/composer", "#!/bin/sh\n$settings\nexec $retry php $composer \"\$@\"\n");
 		chmod("$this->folder/bin/composer", 0700);
 		$this->downloads = trim((string) shell_exec('COMPOSER_ALLOW_SUPERUSER=1 composer config --global cache-dir 2>/dev/null'));
 		// The composer of this machine may have settings of its own, such as no lock file.
