@@ -14,6 +14,8 @@ start_lane() {
 run_in_lane() {
 	status_file=$work/lane-$1.status
 	seconds_file=$results.lanes
+	# A lane may start a server of its own, and must leave the shared one alone.
+	server_pid=
 	trap 'end_lane $?' EXIT
 	trap 'exit 143' TERM HUP
 	work=$work/lane-$1
@@ -28,6 +30,7 @@ end_lane() {
 	# An interrupt can reach a lane twice: through its process group, and from stop_lanes.
 	trap '' TERM HUP
 	end_child
+	[ -z "$server_pid" ] || stop_server
 	processor_seconds "$BASHPID" >>"$seconds_file"
 	# In a long run, our process ID can go to another process before anybody waits for us. Bash then forgets this status.
 	echo "$1" >"$status_file"
