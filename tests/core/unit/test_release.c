@@ -206,7 +206,8 @@ static void by_force_is_never_repeated(void **state)
 		world_next(ANY, cases[i].plan);
 		world_sent();
 		assert_int_equal(rl_force_release(f->client, &f->lock.keys, &f->error), cases[i].status);
-		assert_int_equal(world_count(ANY), 1);
+		assert_int_equal(world_count(RL_SCRIPT_WITHDRAW), cases[i].status == RL_OK);
+		assert_int_equal(world_count(ANY) - world_count(RL_SCRIPT_WITHDRAW), 1);
 	}
 }
 
