@@ -35,7 +35,8 @@ foreach (['destructor' => 'unset($lock);', 'end of the process' => '', 'fatal er
 	$proxy->waitAnswered('release', 1);
 	// The polyfill waits for the answer, and then sends the text.
 	if (!on_polyfill()) {
-		same(['release'], $proxy->names(), "$how: one command, and no answer was waited for");
+		$proxy->waitAnswered('withdraw', 1);
+		same(['release', 'withdraw'], $proxy->names(), "$how: each command once, and no answer was waited for");
 		same('EVAL', $proxy->log()[0]['words'][0], "$how: the script as a text, so nothing could be missing");
 	}
 	same(0, $redis->must('EXISTS', lock_key($how)), "$how: given back");

@@ -79,7 +79,7 @@ foreach ($ends as $how => [$code, $status]) {
 	same(['output' => '', 'status' => $status], $worker->end(), "$how: that is how it ended");
 	$proxy->waitQuiet();
 	same(['by hand'], $left(), "$how: all locks with autoRelease are free, and no other");
-	same([], array_diff($proxy->names(), ['acquire', 'release']), "$how: nothing else was sent");
+	same([], array_diff($proxy->names(), ['acquire', 'release', 'withdraw']), "$how: nothing else was sent");
 	$server->client(prefix())->forceRelease('by hand');
 }
 

@@ -570,6 +570,10 @@ final class Proxy
 	private function nameOf(array $words): string
 	{
 		$name = strtoupper($words[0] ?? '');
+		// It only follows other scripts, so it cannot be learned. No other script has the wake list as its second key.
+		if (str_starts_with($name, 'EVAL') && str_contains($words[4] ?? '', '}:redislock:wake')) {
+			return 'withdraw';
+		}
 		if ($name === 'EVAL') {
 			$hash = sha1($words[1] ?? '');
 			if ($this->learning !== null && !isset($this->scripts[$hash])) {

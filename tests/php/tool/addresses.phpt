@@ -21,4 +21,4 @@ foreach (refused_addresses() as $dsn => $words) {
 }
 done();
 --EXPECT--
-73 checks passed
+74 checks passed
