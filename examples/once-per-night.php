@@ -1,7 +1,7 @@
 <?php
 
 /*
- * Builds one report for each night, however many machines start it. See docs/recipes.md#once-per-night.
+ * Builds one report for each night, however many machines start it. See docs/cron.md#once-per-night.
  *
  * Schedule it several times a night, so that it is retried after a crash. PHP's time zone often differs from cron's,
  * so let cron pass the date:
