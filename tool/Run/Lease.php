@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Tool\Run;
 
 use RedisLock\Client;
+use RedisLock\Internal;
 use RedisLock\Tool\Redis\Failure;
 use RedisLock\Tool\Support\Stop;
 use RedisLock\Tool\Support\Text;
@@ -15,6 +16,15 @@ final class Lease
 
 	/** When we took the lock. */
 	private float $taken = 0.0;
+
+	/** How many seconds after the first acquisition the last one came. */
+	private float $acquiredAgainAfter = 0.0;
+
+	/** When the lease ends. Unlike the lock object, this remembers that time after a loss. */
+	private float $endsAt = 0.0;
+
+	/** Why a lost lock was not acquired again. It is reported last, because a full stderr would delay the signal. */
+	private ?string $obstacle = null;
 
 	private bool $isOverdue = false;
 	private bool $wasEverOverdue = false;
@@ -43,6 +53,7 @@ final class Lease
 	{
 		$fence = $this->lock->acquire($wait);
 		$this->taken = self::now();
+		$this->noteEnd();
 		return $fence;
 	}
 
@@ -68,6 +79,7 @@ final class Lease
 					. "will be signalled shortly before that",
 			);
 		}
+		$this->noteEnd();
 		$left = $this->lock->remaining();
 		$wasOverdue = $this->isOverdue;
 		// The thread renews when two thirds are left.
@@ -79,6 +91,7 @@ final class Lease
 		return match (true) {
 			$this->lock->remaining() > $this->margin() => null,
 			$this->lock->isHeld() => 'the lock was not renewed and is about to expire',
+			$this->acquireAgain() => null,
 			default => 'the lock was lost',
 		};
 	}
@@ -97,34 +110,48 @@ final class Lease
 			return null;
 		}
 		if ($pid > 0) {
-			if (fgets($socket) !== "attached\n") {
-				return null;
-			}
-			if ($this->lock->isHeld()) {
+			$answer = fgets($socket);
+			if ($answer !== false && $this->lock->isHeld()) {
 				$this->lock->detach();
 			}
-			return false;
+			if ($answer === "attached\n") {
+				return false;
+			}
+			return !$this->lock->isHeld() && $this->acquireAgain() ? $this->handOver() : null;
 		}
 		$fence = null;
 		try {
 			$this->lock = $this->describe($this->taken + $this->maxTime - self::now());
 			$fence = $this->lock->attach($token);
+			@fwrite($socket, $fence === null ? "lost\n" : "attached\n");
 		} finally {
 			if ($fence === null) {
 				Watchdog::vanish();
 			}
 		}
-		@fwrite($socket, "attached\n");
 		return true;
 	}
 
-	/** Releases the lock. Returns false if it had been lost. */
+	/** Releases the lock. Returns false if it had been lost, and could not be acquired again. */
 	public function release(float $minHold = 0.0): bool
 	{
-		$valid = $this->lock->isHeld();
 		if ($this->wasEverOverdue && !$this->isBounded) {
 			$this->explainLoss();
 		}
+		// A job that ends before the next renewal keeps its status and its minimum hold time too.
+		$wasHeld = $this->releaseOnce($minHold) || ($this->acquireAgain() && $this->releaseOnce($minHold));
+		if ($this->obstacle !== null) {
+			($this->say)('not-acquired-again', "the lock was not acquired again: $this->obstacle");
+		}
+		return $wasHeld;
+	}
+
+	/** @phpstan-impure */
+	private function releaseOnce(float $minHold): bool
+	{
+		$valid = $this->lock->isHeld();
+		// The extension counts from the last acquisition.
+		$minHold -= $this->acquiredAgainAfter;
 		try {
 			return $minHold > 0 ? $this->lock->release(minHold: $minHold) : $this->lock->release();
 		} catch (\RedisLock\RedisLockException $problem) {
@@ -137,6 +164,71 @@ final class Lease
 		}
 	}
 
+	/**
+	 * Acquires a lost lock again, unless somebody has taken or broken it. There is only one attempt for each loss,
+	 * because the job works meanwhile, and Redis may be serving a rival while it fails us.
+	 *
+	 * @phpstan-impure
+	 */
+	private function acquireAgain(): bool
+	{
+		if ($this->obstacle !== null || $this->isBounded || self::now() >= $this->endsAt - $this->margin()) {
+			return false;
+		}
+		try {
+			$this->obstacle = $this->attempt();
+		} catch (\RedisLock\RedisLockException $problem) {
+			$this->obstacle = Failure::message($problem);
+		}
+		if ($this->obstacle !== null) {
+			return false;
+		}
+		$this->acquiredAgainAfter = self::now() - $this->taken;
+		$this->noteEnd();
+		($this->say)('acquired-again', 'Redis lost the lock and knows of no other holder, so it was acquired again');
+		return true;
+	}
+
+	/** @return string|null why the lock was not acquired */
+	private function attempt(): ?string
+	{
+		$tooLate = 'too little of its TTL was left to ask Redis';
+		$rival = 'somebody else has taken or broken it';
+		if (!$this->hasTimeForCall()) {
+			return $tooLate;
+		}
+		// A rival that has finished and an operator have both used up a fencing token. A smaller one than ours comes
+		// from an old snapshot or a lagging replica.
+		$state = $this->client->inspect($this->name);
+		if ($state['held'] || $state['fence'] > $this->fence()) {
+			return $rival;
+		}
+		if (!$this->hasTimeForCall()) {
+			return $tooLate;
+		}
+		Internal::limitRenewal($this->lock, $this->taken + $this->renewFor($this->maxTime) - self::now());
+		return $this->lock->acquire() === null ? $rival : null;
+	}
+
+	private function noteEnd(): void
+	{
+		$now = self::now();
+		$left = $this->lock->remaining();
+		if ($left > 0) {
+			$this->endsAt = $now + $left;
+		}
+	}
+
+	/**
+	 * Whether a call would end before the job must be signalled, even if Redis does not answer.
+	 *
+	 * @phpstan-impure
+	 */
+	private function hasTimeForCall(): bool
+	{
+		return $this->endsAt - self::now() - $this->callTime > $this->margin();
+	}
+
 	/** How many seconds before the end of the lease the job is signalled, so that it can stop in time. */
 	private function margin(): float
 	{
@@ -145,9 +237,13 @@ final class Lease
 
 	private function describe(float $maxTime): \RedisLock
 	{
+		return $this->client->lock($this->name, $this->ttl, true, $this->renewFor($maxTime), $this->label);
+	}
+
+	private function renewFor(float $maxTime): float
+	{
 		// The lock lasts for one more TTL after --max-time. The margin is subtracted because the extension adds it.
-		$renewFor = min(\RedisLock::MAX_TTL, $this->ttl + max(0.0, $maxTime - $this->margin()));
-		return $this->client->lock($this->name, $this->ttl, true, $renewFor, $this->label);
+		return min(\RedisLock::MAX_TTL, $this->ttl + max(0.0, $maxTime - $this->margin()));
 	}
 
 	/** Reports a loss with the extension's message, which includes the error of the last renewal. */
@@ -168,7 +264,7 @@ final class Lease
 	{
 		$cause = 'the renewal is overdue';
 		try {
-			if ($this->lock->remaining() - $this->callTime > $this->margin()) {
+			if ($this->hasTimeForCall()) {
 				$this->lock->renew();
 				return;
 			}
