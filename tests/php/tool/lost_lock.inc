@@ -29,7 +29,9 @@ function forget_lock(RedisServer $server, string $name): void
 
 function is_terminated(Tool $tool, string $what, string $cause): void
 {
-	$line = $tool->line();
+	// A job that is not terminated would wait for its input for ever.
+	$output = [$tool->pipes[1]];
+	stream_select($output, $none, $none, 30);
 	$end = $tool->end();
-	check($line === 'told' && $end['status'] === 79 && str_contains($end['err'], $cause), $what, end: $end);
+	check($end['out'] === "told\n" && $end['status'] === 79 && str_contains($end['err'], $cause), $what, end: $end);
 }

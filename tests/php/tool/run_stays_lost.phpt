@@ -31,6 +31,10 @@ $afterLoss = [
 $withoutLoss = [
 	'forces it' => fn (string $name) => $operator('release', '--force', '-y', $name),
 	'has its token' => fn (string $name) => $operator('release', '--token', $client->inspect($name)['token'], $name),
+	'forces it after an eviction' => function (string $name) use ($redis, $operator): void {
+		$redis->must('DEL', fence_key($name));
+		$operator('release', '--force', '-y', $name);
+	},
 ];
 $tools = [];
 foreach ($afterLoss + $withoutLoss as $name => $rival) {
@@ -83,4 +87,4 @@ $quorum->each(null, fn (RespConnection $node) => $node->must('FLUSHALL'));
 is_terminated($deleted, 'nodes that have lost their data are in quarantine', 'sits out');
 done();
 --EXPECT--
-34 checks passed
+37 checks passed
