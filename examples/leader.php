@@ -6,6 +6,20 @@
 
 declare(strict_types=1);
 
+/** Retries while Redis is away, because no other worker could lead before the lock has expired. */
+function renew_through_outage(RedisLock $lock): bool
+{
+	do {
+		try {
+			return $lock->renew();
+		} catch (RedisLock\FailureException $problem) {
+			error_log($problem->getMessage());
+			sleep(1);
+		}
+	} while ($lock->isHeld());
+	return false;
+}
+
 function lead(callable $step, float $wait = 60.0, float $lease = 30.0): string
 {
 	$lock = new RedisLock('leader', ttl: $lease);
@@ -14,7 +28,7 @@ function lead(callable $step, float $wait = 60.0, float $lease = 30.0): string
 		if ($fence === null) {
 			return 'standby';
 		}
-		while ($lock->renew()) { // renewing between steps also replaces a leader that hangs
+		while (renew_through_outage($lock)) { // renewing between steps also replaces a leader that hangs
 			if (!$step($fence)) { // much shorter than the lease
 				return 'finished';
 			}
@@ -22,6 +36,7 @@ function lead(callable $step, float $wait = 60.0, float $lease = 30.0): string
 	} catch (RedisLock\RedisLockException $problem) {
 		error_log($problem->getMessage());
 		sleep(1); // without Redis, nobody leads
+		renew_through_outage($lock); // if a step has failed, wait until Redis can receive the release
 	}
 	return 'lost';
 }

@@ -1,5 +1,5 @@
 <?php
-/* The leader of examples/leader.php when it has a rival, loses its lock or hangs. */
+/* The leader of examples/leader.php when it has a rival, loses its lock, hangs or cannot reach Redis. */
 declare(strict_types=1);
 
 same('finished', lead(function () {
@@ -18,3 +18,38 @@ same('lost', lead(function ($first) use (&$fences) {
 	return true;
 }, lease: 3.0), 'a leader hangs');
 same([1], $fences, 'the waiting worker takes over with a larger fence');
+
+require __DIR__ . '/../../php/include/process.inc';
+
+$server = RedisServer::start(['appendonly' => 'yes']);
+$log = "$server->dir/leader.log";
+preg_match_all('/^function .*?^}/ms', BLOCK, $functions);
+$leadsIntoOutage = function (string $step, float $lease) use ($server, $log, $functions): array {
+	file_put_contents($log, '');
+	$leader = new Worker(
+		implode("\n", $functions[0]) . "tell(lead(function (\$fence) { tell(\$fence); $step }, 0.0, $lease));",
+		settings: ['redislock.servers' => $server->dsn(), 'redislock.timeout' => '30', 'error_log' => $log],
+	);
+	$fence = $leader->hear();
+	$server->shutDown();
+	$leader->tell(true);
+	wait_until(fn () => file_get_contents($log) !== '', 'the leader notices the outage');
+	return [$leader, $fence];
+};
+
+[$leader, $fence] = $leadsIntoOutage('return hear();', 3600.0);
+check(!$leader->hasSpoken(), 'no step while Redis is away');
+$server->boot();
+same($fence, $leader->hear(), 'after a restart, the leader goes on with the same lock');
+$leader->end();
+$server->client('redislock:')->forceRelease('leader');
+
+[$leader] = $leadsIntoOutage('hear(); return (new RedisLock("row"))->synchronized(fn () => true);', 3600.0);
+wait_until(fn () => $leader->hasSpoken() || count(file($log)) > 1, 'the leader retries or gives up');
+$server->boot();
+same('lost', $leader->hear(), 'a leader whose step has failed steps down');
+$leader->end();
+same(false, $server->client('redislock:')->forceRelease('leader'), 'and leaves no lock for the others to wait for');
+
+[$leader] = $leadsIntoOutage('return hear();', 2.0);
+same('lost', $leader->hear(), 'an outage outlasts the lease');
