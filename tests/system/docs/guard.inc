@@ -4,7 +4,7 @@
 
 declare(strict_types=1);
 
-$lock->release();
+same(false, $lock->isHeld(), 'the block releases its lock');
 $later = $lock->acquire();
 $guard->claim('invoices', $later);
 

@@ -1,0 +1,10 @@
+<?php
+
+/* The daemon's work, for the example in docs/locks.md. */
+
+declare(strict_types=1);
+
+function serve(RedisLock $lock): void
+{
+	echo "serving\n";
+}
