@@ -1,0 +1,10 @@
+<?php
+
+/* The reader's switch, for the example in docs/migrating.md. */
+
+declare(strict_types=1);
+
+function mustPoll(): bool
+{
+	return true;
+}
