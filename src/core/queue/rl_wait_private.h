@@ -52,7 +52,10 @@ bool rl_waiter_check_place(rl_waiter *waiter, rl_wake *wake);
 /* For a waiter that polls. True: it is time to try BLPOP again. */
 bool rl_waiter_end_polling(const rl_waiter *waiter);
 
-/* When to poke next, after the holder's lease was seen: about every second, and right after the lease's end. */
+/*
+ * When to poke next, after the holder's lease was seen: about every second, right after the lease's end, and every 10 to
+ * 20 ms while clients of another library take turns.
+ */
 void rl_waiter_schedule_poke(rl_waiter *waiter, int64_t left_ms);
 
 /* Acts on the answer to a poke that was sent in a batch. False: it failed, and a try of its own must say why. */
