@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Cache;
 
 use Exception;
-use Illuminate\Support\Facades\Cache;
 use RedisLock\Laravel\Config\Settings;
 
 /**
@@ -18,6 +17,9 @@ final class AnyStore
 	/** @var array<string> the most likely first */
 	private array $stores;
 
+	/** @var array<string, Store|null> by name, so that clearing a queue does not connect again for each job */
+	private array $built = [];
+
 	public function __construct(private readonly bool $mayRetry = true)
 	{
 		$stores = array_map(strval(...), array_keys(Settings::stores('redislock')));
@@ -29,10 +31,11 @@ final class AnyStore
 	{
 		foreach ($this->stores as $index => $storeName) {
 			try {
-				$store = clone Cache::store($storeName)->getStore();
-				if (!$store instanceof Store) {
+				$store = $this->built[$storeName] ??= app(LockStores::class)->peek($storeName);
+				if ($store === null) {
 					continue;
 				}
+				$store = clone $store;
 				$store->setPrefix($prefix ?? $store->getPrefix());
 				$isReleased = $this->mayRetry
 					? $store->retry(afterWork: true)->releaseToken($store->client(), $name, $owner)

@@ -26,7 +26,7 @@ final class CacheCheck
 		$ours = array_map(strval(...), array_keys(Settings::stores('redislock')));
 		$hints = [];
 		foreach ($ours as $name) {
-			$locks = self::database(static fn (): mixed => $stores->get($name)->clientArguments()[0]);
+			$locks = self::database(static fn (): mixed => $stores->peek($name)?->clientArguments()[0]);
 			$isThere = static fn (array $cache): bool => $locks !== null && $locks === self::databaseOfCache($cache);
 			$sharing = array_filter($onRedis, $isThere);
 			if ($sharing !== []) {

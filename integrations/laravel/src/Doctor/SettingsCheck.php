@@ -35,7 +35,7 @@ final class SettingsCheck
 		$warnings = [];
 		foreach (Settings::stores('redislock') as $name => $store) {
 			$readers[] = static fn () => Settings::forever($store['forever'] ?? null);
-			$readers[] = static fn () => $stores->get((string) $name)->client();
+			$readers[] = static fn () => $stores->peek((string) $name)?->client();
 			array_push($warnings, ...self::emptyAddress((string) $name, $store));
 		}
 		$remedy = 'correct the setting in .env or config/. If you cache your configuration, '
