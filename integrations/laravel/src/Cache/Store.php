@@ -41,9 +41,6 @@ final class Store extends RedisStore
 
 	public readonly bool $confirmRelease;
 
-	/** Whether anybody but the constructor has called setPrefix(). */
-	public bool $hasChosenPrefix;
-
 	private LockConnection $locks;
 
 	/** The store's own setting. The first lock reads it, so that a mistake there does not stop the cache. */
@@ -71,7 +68,6 @@ final class Store extends RedisStore
 		$connection = $config['connection'] ?? 'default';
 		parent::__construct($redis, $prefix, $connection, $settings->get('cache.serializable_classes'));
 		parent::setLockConnection($config['lock_connection'] ?? $connection);
-		$this->hasChosenPrefix = false;
 		$servers = ($config['servers'] ?? null) ?: null;
 		$this->locks = new LockConnection($redis, Settings::name($this->lockConnection), $servers);
 		$this->foreverSetting = $config['forever'] ?? null;
@@ -266,7 +262,6 @@ final class Store extends RedisStore
 	public function setPrefix($prefix)
 	{
 		parent::setPrefix((string) $prefix);
-		$this->hasChosenPrefix = true;
 	}
 
 	/** The label makes Redis store which server has won the task. Null: the lock is not for onOneServer(). */
