@@ -38,18 +38,19 @@ final class Deduplication
 		}
 		$mark = $this->locks->createLock($name, $stamp->getTtl(), autoRelease: false);
 		$isFirst = $mark->acquire();
-		$afterTransaction = function (bool $isCommitted) use ($name, $isFirst, $mark, $stamp): void {
-			unset($this->uncommitted[$name]);
-			if ($isFirst && !$isCommitted) {
-				$this->locks->createLockFromKey($stamp->getKey(), autoRelease: false)->release();
-			}
-			if ($isFirst) {
-				$mark->release();
-			}
-		};
-		$afterInsert = function () use ($call, $name, $afterTransaction): void {
+		// Messenger may have replaced the stamp. Only the key of the queued envelope has the lock's owner token.
+		$afterInsert = function (Envelope $queued) use ($call, $name, $isFirst, $mark): void {
 			$this->uncommitted[$name] = true;
-			$call->afterTransaction($name, $afterTransaction);
+			$key = $queued->last(DeduplicateStamp::class)?->getKey();
+			$call->afterTransaction($name, function (bool $isCommitted) use ($name, $isFirst, $mark, $key): void {
+				unset($this->uncommitted[$name]);
+				if ($isFirst && !$isCommitted && $key !== null) {
+					$this->locks->createLockFromKey($key, autoRelease: false)->release();
+				}
+				if ($isFirst) {
+					$mark->release();
+				}
+			});
 		};
 		try {
 			$sent = $isFirst ? $envelope : $envelope->withoutAll(DeduplicateStamp::class);

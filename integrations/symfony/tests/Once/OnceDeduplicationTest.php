@@ -52,6 +52,16 @@ final class OnceDeduplicationTest extends FenceTestCase
 		$this->assertSame(1, $this->queued());
 	}
 
+	public function testSoItDoesIfAMiddlewareReturnsAnotherEnvelope(): void
+	{
+		$this->app = $this->shop('sqlite', ['once' => true, 'lock' => 'redislock', 'middleware' => ['outer']]);
+		$this->app->service('outer')->around = static fn ($envelope, $next) => $next($envelope)
+			->withoutAll(DeduplicateStamp::class);
+		$this->failAfter($this->send(...));
+		$this->step($this->send(...));
+		$this->assertSame(1, $this->queued());
+	}
+
 	public function testTheRetryOfAKilledProcessDispatchesIt(): void
 	{
 		$this->start('pgsql');
