@@ -22,9 +22,12 @@ use Symfony\Component\Lock;
 use Symfony\Component\Lock\Exception\LockAcquiringException;
 use Symfony\Component\Lock\Exception\LockReleasingException;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Handler\HandlersLocator;
 use Symfony\Component\Messenger\MessageBus;
 use Symfony\Component\Messenger\Middleware\DeduplicateMiddleware;
+use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
+use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Symfony\Component\Scheduler\Generator\Checkpoint;
 use Symfony\Component\Semaphore;
@@ -203,6 +206,20 @@ final class StallTest extends TestCase
 			ini_restore('default_socket_timeout');
 			$redis->kill();
 		}
+	}
+
+	/** Earlier releases of Messenger leave this lock until its TTL ends. */
+	#[Group('since-symfony-7')]
+	public function testASynchronousMessageThatIsOnlyDeduplicatedInItsQueueSucceedsWithoutItsRelease(): void
+	{
+		$redis = new Redis();
+		$store = new LockStore(ClientFactory::create($redis->dsn));
+		$store->setLogger(new Log());
+		$locks = new LockFactory($store);
+		$handlers = new HandlersLocator([\stdClass::class => [static fn () => $redis->kill()]]);
+		$bus = new MessageBus([new DeduplicateMiddleware($locks), new HandleMessageMiddleware($handlers)]);
+		$handled = $bus->dispatch(new \stdClass(), [new DeduplicateStamp('message', 300.0, true)]);
+		$this->assertCount(1, $handled->all(HandledStamp::class));
 	}
 
 	#[Group('since-symfony-7')]
