@@ -58,6 +58,27 @@ final class FencedConnectionTest extends TestCase
 		$this->assertSame(7, $this->value());
 	}
 
+	/** MySQL skips the comments, because only MariaDB has these settings. */
+	#[TestWith(['UPDATE writes SET value = 1'], 'mysql, a changed row')]
+	#[TestWith(['UPDATE writes SET value = value'], 'mysql, a row that is only locked')]
+	public function testItDoesSoDespiteMariaDbsLimitsWhichOtherTransactionsKeep(string $write): void
+	{
+		$this->begin('mysql', 5);
+		$this->pdo->exec('SET wait_timeout = 100 /*M! , idle_transaction_timeout = 120,
+			idle_readonly_transaction_timeout = 130, idle_write_transaction_timeout = 140 */');
+		$limits = fn () => $this->pdo->query("SHOW VARIABLES WHERE Variable_name LIKE '%timeout'")->fetchAll();
+		$before = $limits();
+		$this->execute($write);
+		$this->assertSame($before, $limits());
+		try {
+			$this->execute($write, then: fn () => $this->server->connect()->exec('UPDATE writes SET value = 7'));
+			$this->fail('the paused write has committed');
+		} catch (\PDOException $problem) {
+			$this->assertMatchesRegularExpression('/gone away|inactivity/', $problem->getMessage());
+		}
+		$this->assertSame(7, $this->value());
+	}
+
 	/** Otherwise a claim could come between the check and the commit. */
 	#[TestWith(['pgsql', "SET lock_timeout = '50ms'"])]
 	#[TestWith(['mysql', 'SET innodb_lock_wait_timeout = 1'])]
