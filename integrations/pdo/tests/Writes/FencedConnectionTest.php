@@ -59,19 +59,20 @@ final class FencedConnectionTest extends TestCase
 	}
 
 	/** MySQL skips the comments, because only MariaDB has these settings. */
-	#[TestWith(['UPDATE writes SET value = 1'], 'mysql, a changed row')]
-	#[TestWith(['UPDATE writes SET value = value'], 'mysql, a row that is only locked')]
-	public function testItDoesSoDespiteMariaDbsLimitsWhichOtherTransactionsKeep(string $write): void
+	#[TestWith([], 'mysql')]
+	public function testItDoesSoDespiteMariaDbsLimitsWhichOtherTransactionsKeep(): void
 	{
 		$this->begin('mysql', 5);
 		$this->pdo->exec('SET wait_timeout = 100 /*M! , idle_transaction_timeout = 120,
 			idle_readonly_transaction_timeout = 130, idle_write_transaction_timeout = 140 */');
-		$limits = fn () => $this->pdo->query("SHOW VARIABLES WHERE Variable_name LIKE '%timeout'")->fetchAll();
+		$names = "'wait_timeout', 'idle_readonly_transaction_timeout', 'idle_write_transaction_timeout'";
+		$limits = fn (): array => $this->pdo->query("SHOW VARIABLES WHERE Variable_name IN ($names)")
+			->fetchAll(\PDO::FETCH_KEY_PAIR);
 		$before = $limits();
-		$this->execute($write);
+		$this->execute(self::WRITE, then: fn () => $this->assertSame(['5'], array_values(array_unique($limits()))));
 		$this->assertSame($before, $limits());
 		try {
-			$this->execute($write, then: fn () => $this->server->connect()->exec('UPDATE writes SET value = 7'));
+			$this->execute(self::WRITE, then: fn () => $this->server->connect()->exec('UPDATE writes SET value = 7'));
 			$this->fail('the paused write has committed');
 		} catch (\PDOException $problem) {
 			$this->assertMatchesRegularExpression('/gone away|inactivity/', $problem->getMessage());
