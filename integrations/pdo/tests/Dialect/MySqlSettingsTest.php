@@ -7,9 +7,14 @@ use PDO;
 use PDOStatement;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
+use RedisLock\Pdo\CleanUp;
+use RedisLock\Pdo\Console\Diagnosis;
+use RedisLock\Pdo\Fenced;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
 use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Table\IdRow;
+use RedisLock\Pdo\Tests\Support\Locks;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Writes\FencedConnection;
 use RedisLock\Pdo\Writes\FenceTable;
@@ -39,6 +44,32 @@ final class MySqlSettingsTest extends TestCase
 			$scope->close();
 			$pdo->exec('ROLLBACK');
 		}
+	}
+
+	#[TestWith([true], 'mysql')]
+	#[TestWith([false], 'mysql, no autocommit')]
+	public function testNoQueryOfOursDependsOnTheLimitForRows(bool $autocommits): void
+	{
+		$server = Server::fresh('mysql');
+		$pdo = $server->connect([PDO::ATTR_AUTOCOMMIT => $autocommits]);
+		$pdo->exec('SET sql_select_limit = 0');
+		$redis = Locks::server();
+		$fenced = new Fenced($pdo, $redis->client());
+		$add = static fn () => $pdo->exec('UPDATE writes SET value = value + 1 WHERE id = 1');
+		$pay = static fn (): bool => $fenced->run('a', static fn (): bool => $fenced->once('payment:1', $add));
+		$this->assertSame([true, false], [$pay(), $pay()]);
+
+		$guard = new FenceGuard($pdo);
+		$old = IdRow::FIRST_TIME;
+		$this->assertTrue($guard->once('b', $old, 'payment:2', $add));
+		$pdo->exec('COMMIT; SET autocommit = 1');
+		$pdo->setAttribute(PDO::ATTR_AUTOCOMMIT, true);
+		$this->assertSame(2, $server->connect()->query('SELECT value FROM writes WHERE id = 1')->fetchColumn());
+		$this->assertSame([], (new Diagnosis(true, ''))->examine('main', static fn () => [$pdo, 'redislock_fences']));
+		$this->assertSame(2, (new CleanUp($pdo))->run());
+		// Only the floor remembers this lock now.
+		$this->expectException(StaleFenceException::class);
+		$guard->claim('b', $old - 1);
 	}
 
 	/** By default, ProxySQL turns autocommit on for a plain SELECT outside a transaction. This imitates that rule. */
