@@ -70,6 +70,23 @@ final class WithoutExtensionTest extends QueueTestCase
 		$this->assertSame(0, $this->jobsInQueue());
 	}
 
+	/** The route answers with 500, so no exception reaches the test. */
+	public function testLoseLockNamesThePolyfillIfItsStoreNeedsOne(): void
+	{
+		$message = $this->evaluate(<<<'CODE'
+			Illuminate\Support\Facades\Route::post('/a', fn () => '')->middleware(RedisLock\Laravel\FencedRoute::using('a'));
+			$test = new class {
+				use RedisLock\Laravel\Testing\InteractsWithLocks { loseLock as public; }
+			};
+			try {
+				$test->loseLock('a', fn () => app()->handle(Illuminate\Http\Request::create('/a', 'POST')));
+			} catch (Throwable $problem) {
+				echo $problem->getMessage();
+			}
+			CODE);
+		$this->assertStringContainsString('redislock/polyfill', $message);
+	}
+
 	public function testTheToolNamesTheCommandsThatDoWithoutIt(): void
 	{
 		$process = $this->artisanProcess('redislock', 'ls');

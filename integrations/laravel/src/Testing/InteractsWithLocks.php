@@ -47,6 +47,11 @@ trait InteractsWithLocks
 			return $result instanceof PendingDispatch ? null : $result;
 		});
 		$failure = $takeover->failure();
+		if ($failure !== null) {
+			// The worker and the kernel catch the error of a lock that cannot be created, so let it name the cause.
+			$stores = app(LockStores::class);
+			$stores->fenced($stores->find($store), $store, $name, lease: 30.0);
+		}
 		Assert::assertTrue($failure === null, (string) $failure);
 		return $result;
 	}

@@ -18,6 +18,9 @@ use WeakMap;
  */
 final class TestTransaction
 {
+	/** Follows the refusal of an open transaction if the locks are real. */
+	public const NO_FAKE = '. In a test that runs in a transaction, pass a FakeClient, and set its transactionLevel';
+
 	private const UNDECLARED = '. If the test itself has opened the transaction, set transactionLevel on the '
 		. 'FakeClient to %d';
 

@@ -81,6 +81,26 @@ final class FencedCallInTestTransactionTest extends FencedCallTestCase
 		$this->assertSame(0, $this->stored());
 	}
 
+	#[TestWith(['pdo'])]
+	#[TestWith(['dbal'])]
+	public function testWithRealLocksTheRefusalNamesTheFakeAndItsLevel(string $kind): void
+	{
+		$this->inTest($kind, 'sqlite', function (): void {
+			$this->redis = Locks::server();
+			$run = fn () => Fenced::on($this->db->connection, $this->redis->client())->run('a', $this->db->add(...));
+			$this->assertThrows(CannotFenceException::class, 'FakeClient, and set its transactionLevel', $run);
+		});
+	}
+
+	public function testOnceOnASecondObjectAsksForTheSameOne(): void
+	{
+		$this->inTest('pdo', 'sqlite', function (): void {
+			$once = fn () => Fenced::on($this->db->connection, $this->locks)->once('id', $this->db->add(...));
+			$run = fn () => $this->fenced->run('a', $once);
+			$this->assertThrows(CannotFenceException::class, 'on the same Fenced object', $run);
+		});
+	}
+
 	public function testAWrapperThatDoesNotTellItsLevelIsAtLevelZero(): void
 	{
 		$this->inTest('cakephp', 'sqlite', function (): void {

@@ -54,7 +54,8 @@ final class ClientFactory
 			// An Error, because Symfony's Lock hides the message of an Exception behind its own.
 			throw new \Error(sprintf(
 				'A lock needs the PHP extension redislock, but it is not loaded (%s, php.ini: %s). '
-					. "Install it as described in redislock's docs/install.md, and restart PHP-FPM and the workers.",
+					. "Install it as described in redislock's docs/install.md, and restart PHP-FPM and the workers. "
+					. 'In tests, you can instead set the DSN to "in-memory", and run: composer require --dev redislock/polyfill',
 				PHP_SAPI,
 				Host::iniFile() ?: 'none',
 			));

@@ -37,6 +37,10 @@ trait InteractsWithLocks
 		});
 		$result = $takeover->during($callback);
 		$failure = $takeover->failure();
+		if ($failure !== null) {
+			// The worker and the kernel catch the error of a lock that cannot be created, so let it name the cause.
+			static::getContainer()->get(MutexFactory::class)->lock(LockName::fit($name), 30.0);
+		}
 		Assert::assertTrue($failure === null, (string) $failure);
 		return $result;
 	}

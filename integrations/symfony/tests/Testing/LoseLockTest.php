@@ -10,6 +10,7 @@ use Doctrine\DBAL\Connection;
 use PHPUnit\Framework\AssertionFailedError;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\Group;
+use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\MutexFactory;
 use RedisLock\Pdo\Schema;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
@@ -21,6 +22,7 @@ use RedisLock\Symfony\Tests\Fence\App\Kernel;
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Tests\Support\Environment;
+use RedisLock\Tests\Support\Php;
 use ReflectionProperty;
 use Symfony\Bundle\FrameworkBundle\Test\KernelTestCase;
 use Symfony\Component\HttpKernel\KernelInterface;
@@ -141,6 +143,16 @@ final class LoseLockTest extends KernelTestCase
 			}
 			$this->assertStringContainsString($message, (string) $failure?->getMessage());
 		}
+	}
+
+	#[TestWith([['dsn' => 'in-memory'], []])]
+	#[TestWith([[], ['redislock']])]
+	public function testWithoutThePolyfillTheFailureNamesIt(array $settings, array $missingExtensions): void
+	{
+		$this->start('sqlite', ['redislock' => $settings]);
+		$command = [...Php::without(...$missingExtensions), __DIR__ . '/without-polyfill.php'];
+		$output = shell_exec(implode(' ', array_map(escapeshellarg(...), $command)) . ' 2>&1');
+		$this->assertStringContainsString('composer require --dev redislock/polyfill', (string) $output);
 	}
 
 	private function start(string $driver, array $settings = []): void
