@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests\Packages;
 
 use Spatie\Multitenancy\Http\Middleware\NeedsTenant;
+use Spatie\Multitenancy\Models\Concerns\UsesLandlordConnection;
 use Spatie\Multitenancy\Tasks\PrefixCacheTask;
 use Spatie\Multitenancy\Tasks\SwitchTenantDatabaseTask;
 use Spatie\Multitenancy\TenantFinder\DomainTenantFinder;
@@ -15,6 +16,8 @@ final class SpatiePageTest extends TenantsPageTestCase
 	protected const TENANTS = ['1', '2'];
 
 	protected const TENANT_MODEL = '\Spatie\Multitenancy\Models\Tenant {}';
+
+	protected const ON_CENTRAL = UsesLandlordConnection::class;
 
 	protected const ENTER = 'execute';
 
@@ -30,7 +33,7 @@ final class SpatiePageTest extends TenantsPageTestCase
 				'tenant_finder' => DomainTenantFinder::class,
 				'tenant_model' => 'App\Models\Tenant',
 				'switch_tenant_tasks' => [PrefixCacheTask::class, SwitchTenantDatabaseTask::class],
-				'landlord_database_connection_name' => 'central',
+				'landlord_database_connection_name' => self::CENTRAL,
 				'tenant_database_connection_name' => 'tenant',
 				'not_tenant_aware_jobs' => ['App\Jobs\CentralWork'],
 			] + config('multitenancy'),

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests\Packages;
 
+use Stancl\Tenancy\Database\Concerns\CentralConnection;
 use Stancl\Tenancy\Middleware\InitializeTenancyByDomain;
 
 /** docs/tenants.md with stancl/tenancy 3, and its default bootstrappers. */
@@ -23,6 +24,8 @@ final class StanclPageTest extends TenantsPageTestCase
 		}
 		CODE;
 
+	protected const ON_CENTRAL = CentralConnection::class;
+
 	protected const ENTER = 'run';
 
 	protected const MIDDLEWARE = InitializeTenancyByDomain::class;
@@ -35,7 +38,7 @@ final class StanclPageTest extends TenantsPageTestCase
 			'database.connections.tenant' => null,
 			'tenancy' => [
 				'tenant_model' => 'App\Models\Tenant',
-				'database' => ['central_connection' => 'central'] + config('tenancy.database'),
+				'database' => ['central_connection' => self::CENTRAL] + config('tenancy.database'),
 			] + config('tenancy'),
 		];
 	}

@@ -33,6 +33,12 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 	/** The beginning of the page's block of commands. */
 	protected const COMMANDS = '';
 
+	/** The page must not depend on this name, because an application's tests have another one. */
+	protected const CENTRAL = 'main';
+
+	/** The package's trait for a central model. */
+	protected const ON_CENTRAL = '';
+
 	/** @var list<CounterDatabase> */
 	private array $tenants = [];
 
@@ -193,19 +199,19 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 		}
 		$model = static fn (string $name, string $base): string =>
 			"<?php namespace App\\Models; class $name extends $base";
-		$on = static fn (string $name): string => '\\' . Model::class . " { protected \$connection = '$name'; }";
+		$with = static fn (string $body): string => '\\' . Model::class . " { $body; }";
 		$command = str_replace('->run(', '->' . static::ENTER . '(', self::block('// routes/console.php'));
 		$contents = [
 			'composer.json' => '{"autoload": {"psr-4": {"App\\\\": "app/"}}}',
-			'.env' => self::block('# .env'),
+			'.env' => self::block('# .env') . 'DB_CONNECTION=' . self::CENTRAL,
 			'config/redislock.php' => '<?php return [' . self::block('// config/redislock.php')
 				. "'store' => env('REDISLOCK_STORE'), 'fenced' => ['lease' => (int) env('TEST_LEASE', 600)]];",
 			'config/cache.php' => "<?php return ['stores' => [" . self::block('// config/cache.php') . ']];',
 			'settings.php' => '<?php return ' . var_export($this->settings() + $this->packageSettings(), true) . ';',
 			'package.php' => '<?php ' . $this->packageCode(),
 			'app/Models/Tenant.php' => $model('Tenant', static::TENANT_MODEL),
-			'app/Models/Wallet.php' => $model('Wallet', $on('tenant')),
-			'app/Models/Workshop.php' => $model('Workshop', $on('central')),
+			'app/Models/Wallet.php' => $model('Wallet', $with('protected $connection = "tenant"')),
+			'app/Models/Workshop.php' => $model('Workshop', $with('use \\' . static::ON_CENTRAL)),
 			'app/Jobs/ChargeFee.php' => self::block('// app/Jobs/ChargeFee.php'),
 			'app/Seats.php' => self::block('// app/Seats.php'),
 			'routes.php' => '<?php Route::middleware(' . static::MIDDLEWARE . '::class)->group(function () {'
@@ -225,8 +231,8 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 			'app.key' => config('app.key'),
 			'auth.guards.web' => ['driver' => 'everybody'],
 			'cache.default' => 'redis',
-			'database.default' => 'central',
-			'database.connections' => ['central' => $this->database->settings()],
+			'database.default' => self::CENTRAL,
+			'database.connections' => [self::CENTRAL => $this->database->settings()],
 			'database.redis' => [
 				'client' => 'phpredis',
 				'options' => ['prefix' => "$this->id:"],
