@@ -74,7 +74,8 @@ final class WithoutExtensionTest extends QueueTestCase
 	public function testLoseLockNamesThePolyfillIfItsStoreNeedsOne(): void
 	{
 		$message = $this->evaluate(<<<'CODE'
-			Illuminate\Support\Facades\Route::post('/a', fn () => '')->middleware(RedisLock\Laravel\FencedRoute::using('a'));
+			Illuminate\Support\Facades\Route::post('/a', fn () => '')
+				->middleware(RedisLock\Laravel\FencedRoute::using('a'));
 			$test = new class {
 				use RedisLock\Laravel\Testing\InteractsWithLocks { loseLock as public; }
 			};

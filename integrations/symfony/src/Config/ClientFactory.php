@@ -55,7 +55,8 @@ final class ClientFactory
 			throw new \Error(sprintf(
 				'A lock needs the PHP extension redislock, but it is not loaded (%s, php.ini: %s). '
 					. "Install it as described in redislock's docs/install.md, and restart PHP-FPM and the workers. "
-					. 'In tests, you can instead set the DSN to "in-memory", and run: composer require --dev redislock/polyfill',
+					. 'In tests, you can instead set the DSN to "in-memory", and run: '
+					. 'composer require --dev redislock/polyfill',
 				PHP_SAPI,
 				Host::iniFile() ?: 'none',
 			));

@@ -27,7 +27,8 @@ $test = new class ('test') extends KernelTestCase {
 	public function test(): void
 	{
 		$stamps = [new LockStamp('a'), new ReceivedStamp('async'), new ConsumedByWorkerStamp()];
-		$this->loseLock('a', fn () => self::getContainer()->get('messenger.default_bus')->dispatch(new Work(), $stamps));
+		$bus = self::getContainer()->get('messenger.default_bus');
+		$this->loseLock('a', static fn () => $bus->dispatch(new Work(), $stamps));
 	}
 
 	protected static function createKernel(array $options = []): KernelInterface
