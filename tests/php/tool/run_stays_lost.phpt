@@ -35,6 +35,15 @@ $withoutLoss = [
 		$redis->must('DEL', fence_key($name));
 		$operator('release', '--force', '-y', $name);
 	},
+	'calls forceRelease() after an eviction' => function (string $name) use ($redis, $client): void {
+		$redis->must('DEL', fence_key($name));
+		$client->forceRelease($name);
+	},
+	'forces it, but may not attach' => function (string $name) use ($redis, $server): void {
+		$redis->must('ACL', 'SETUSER', 'operator', 'on', '>secret', '~*', '+@all', '-time');
+		$dsn = str_replace('://', '://operator:secret@', $server->dsn());
+		same(0, tool(['release', '--force', '-y', $name, '-s', $dsn])['status'], 'release');
+	},
 ];
 $tools = [];
 foreach ($afterLoss + $withoutLoss as $name => $rival) {
@@ -87,4 +96,4 @@ $quorum->each(null, fn (RespConnection $node) => $node->must('FLUSHALL'));
 is_terminated($deleted, 'nodes that have lost their data are in quarantine', 'sits out');
 done();
 --EXPECT--
-37 checks passed
+42 checks passed
