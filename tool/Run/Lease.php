@@ -207,7 +207,17 @@ final class Lease
 			return $tooLate;
 		}
 		Internal::limitRenewal($this->lock, $this->taken + $this->renewFor($this->maxTime) - self::now());
-		return $this->lock->acquire() === null ? $rival : null;
+		$previous = $this->fence();
+		$fence = $this->lock->acquire();
+		if ($fence === null) {
+			return $rival;
+		}
+		// Tokens that follow the server's clock leap ahead. Otherwise, a rival's token need not have been larger.
+		if ($fence <= $previous + 1) {
+			$this->lock->release(confirm: false);
+			return "its fencing token is ahead of the server's clock, so a rival would have left no trace";
+		}
+		return null;
 	}
 
 	private function noteEnd(): void

@@ -65,6 +65,20 @@ foreach ($proxies as $command => $proxy) {
 	forget_lock($server, $command);
 }
 
+// After raise-fence, a crash gives a rival a smaller token than the job's, or a snapshot gives it the same one.
+$ahead = [];
+foreach (['crash', 'snapshot'] as $name) {
+	$redis->must('SET', fence_key($name), 8_000_000_000_000_000);
+	$ahead[$name] = start_job($server->dsn(), $name);
+	$ahead[$name]->signal('STOP');
+	forget_lock($server, $name);
+	if ($name === 'snapshot') {
+		$redis->must('SET', fence_key($name), 8_000_000_000_000_000);
+	}
+	$finish($name);
+	$ahead[$name]->signal('CONT');
+}
+
 $quorum = Quorum::start(3);
 $deleted = start_job(implode(',', $quorum->dsns()), 'deleted');
 $broken = start_job(implode(',', $quorum->dsns()), 'broken');
@@ -90,10 +104,13 @@ foreach ($tools as $name => $tool) {
 foreach ($failing as $command => $tool) {
 	is_terminated($tool, "$command fails, and is not tried again", 'out of order');
 }
+foreach ($ahead as $name => $tool) {
+	is_terminated($tool, "a rival that a $name hides", "ahead of the server's clock");
+}
 is_terminated($broken, 'a broken lock on a quorum', 'taken or broken');
 $deleted->until('so it was acquired again', 2);
 $quorum->each(null, fn (RespConnection $node) => $node->must('FLUSHALL'));
 is_terminated($deleted, 'nodes that have lost their data are in quarantine', 'sits out');
 done();
 --EXPECT--
-42 checks passed
+46 checks passed
