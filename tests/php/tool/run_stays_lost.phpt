@@ -109,8 +109,13 @@ foreach ($ahead as $name => $tool) {
 }
 is_terminated($broken, 'a broken lock on a quorum', 'taken or broken');
 $deleted->until('so it was acquired again', 2);
+$full = (new RedisLock\Client($quorum->dsns(), prefix(), timeout: 30.0))->lock('full', 60.0);
+$full->acquire(30.0);
+$quorum->each(null, fn (RespConnection $node) => $node->must('CONFIG', 'SET', 'maxmemory', '1'));
+same(0, tool(['release', '--force', '-y', 'full', '-s', implode(',', $quorum->dsns())])['status'], 'a full quorum');
+$quorum->each(null, fn (RespConnection $node) => $node->must('CONFIG', 'SET', 'maxmemory', '0'));
 $quorum->each(null, fn (RespConnection $node) => $node->must('FLUSHALL'));
 is_terminated($deleted, 'nodes that have lost their data are in quarantine', 'sits out');
 done();
 --EXPECT--
-46 checks passed
+47 checks passed
