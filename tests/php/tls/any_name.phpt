@@ -26,7 +26,8 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	check($lock($server, $lenient), "$version: another name again");
 }
 $refused(tls_server($stranger->issue('IP:127.0.0.1'), $ca), $lenient, 'another authority', 'issuer', 'set cafile');
-$refused(tls_server($ca->issue('IP:127.0.0.1', expired: true), $ca), $lenient, 'an expired certificate', 'expired', 'Renew');
+$expired = tls_server($ca->issue('IP:127.0.0.1', expired: true), $ca);
+$refused($expired, $lenient, 'an expired certificate', 'expired', 'Renew');
 done();
 --EXPECT--
 8 checks passed
