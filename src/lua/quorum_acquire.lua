@@ -26,13 +26,11 @@ end
 local set = redis.pcall('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])
 -- With full memory Redis refuses even a SET that would change nothing. A held lock is still contention.
 if not set or (set.err and string.find(set.err, 'OOM ') and redis.call('EXISTS', KEYS[1]) == 1) then
-	local function digest(key)
-		local text = redis.pcall('GET', key)
-		-- A minimum hold continues its holder's lock.
-		text = type(text) == 'string' and string.gsub(text, '^minhold:', '') or ''
-		return tonumber(string.sub(redis.sha1hex(text), 1, 12), 16)
-	end
-	return {0, redis.call('PTTL', KEYS[1]), digest(KEYS[1]), digest(KEYS[2])}
+	--include lib/digest.lua
+	local holder = redis.pcall('GET', KEYS[1])
+	-- A minimum hold continues its holder's lock.
+	holder = type(holder) == 'string' and string.gsub(holder, '^minhold:', '')
+	return {0, redis.call('PTTL', KEYS[1]), digest(holder), digest(redis.pcall('GET', KEYS[2]))}
 end
 if set.err then
 	return set

@@ -6,8 +6,6 @@ local function sighting(holder, left)
 	if string.find(holder, '^handoff:') or string.find(holder, '^minhold:') then
 		return {0, left}
 	end
-	local function hash(text)
-		return tonumber(string.sub(redis.sha1hex(type(text) == 'string' and text or ''), 1, 12), 16)
-	end
-	return {0, left, 0, hash(redis.pcall('GET', KEYS[2])), hash(holder)}
+	--include lib/digest.lua
+	return {0, left, 0, digest(redis.pcall('GET', KEYS[2])), digest(holder)}
 end
