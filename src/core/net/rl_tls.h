@@ -57,6 +57,8 @@ void rl_tls_free(rl_tls *tls);
 ssize_t rl_tls_read(rl_tls *tls, char *to, size_t size);
 ssize_t rl_tls_write(rl_tls *tls, const char *data, size_t length);
 
+enum { RL_TLS_PROBLEM_SIZE = 448 };
+
 /*
  * What was wrong, such as a certificate that is not trusted, for people: text into what (size bytes).
  * False, and nothing written: TLS itself has not failed.

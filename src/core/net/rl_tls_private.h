@@ -6,8 +6,6 @@
 
 #include <openssl/ssl.h>
 
-enum { RL_TLS_PROBLEM_SIZE = 448 };
-
 /* Finds OpenSSL, which must be done before it is used. False: there is none. Only a portable build has to look. */
 #ifdef REDISLOCK_LOADS_OPENSSL
 bool rl_tls_load(void);
