@@ -8,6 +8,7 @@
 declare(strict_types=1);
 
 use RedisLock\Client;
+use RedisLock\Common\Retry\Patience;
 use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\Common\Retry\Retry;
 use RedisLock\GuardedMutex;
@@ -134,6 +135,17 @@ function check_losses(string $on, string $dsn, Closure $masters, bool $hasPermit
 	$forget($work = new Work($client));
 	$work->newLock()->synchronized(static fn () => null);
 	same('stops', $work->checkpoint(), "$on: a rival has come and gone");
+
+	foreach (['evicted' => 0, 'full' => 1] as $problem => $maxmemory) {
+		$work = new Work($client, isFenced: false);
+		if ($problem === 'evicted') {
+			$send($work, 'DEL', "{test:$work->name}:redislock:fence");
+		}
+		$send($work, 'CONFIG', 'SET', 'maxmemory', (string) $maxmemory);
+		(new Retry(static fn () => new Patience(0.0, 0.0, 0.0)))->forceRelease($client, $work->name);
+		$send($work, 'CONFIG', 'SET', 'maxmemory', '0');
+		same('stops', $work->checkpoint(), "$on, $problem: a framework's forced release");
+	}
 
 	$work = new Work($client);
 	$send($work, 'SET', "test:$work->name", 'of another library', 'PX', '60000');

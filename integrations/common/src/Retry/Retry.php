@@ -10,6 +10,7 @@ use RedisLock\ConnectionException;
 use RedisLock\FailureException;
 use RedisLock\LostException;
 use RedisLock\MutexFactory;
+use RedisLock\QuorumException;
 use RedisLock\ServerException;
 use ValueError;
 
@@ -170,7 +171,7 @@ final class Retry
 		try {
 			$lock = $this->call(static fn (): array => $client->inspect($name));
 			if ($lock['token'] !== null) {
-				$this->call(static fn () => self::useUpFence($client, $name, $lock));
+				$this->call(static fn () => self::useUpFence($client, $name, $lock['token']));
 				$this->releaseToken($client, $name, $lock['token']);
 				return;
 			}
@@ -178,7 +179,7 @@ final class Retry
 				return;
 			}
 		} catch (ServerException | ValueError) {
-			// The key holds something that is no owner token.
+			// The key holds something that is no owner token, or Redis is full. This call leaves its trace even then.
 		}
 		$client->forceRelease($name);
 	}
@@ -187,18 +188,17 @@ final class Retry
 	 * Call it before breaking an exclusive lock by its owner token. A job would otherwise take that release for lost
 	 * data, and acquire its lock again.
 	 *
-	 * @param array{token: ?string, fence: ?int} $state the result of inspect()
+	 * @throws ServerException if Redis, or a node of a quorum, refuses. A release may still work
 	 */
-	public static function useUpFence(MutexFactory $client, string $name, #[\SensitiveParameter] array $state): void
+	public static function useUpFence(MutexFactory $client, string $name, #[\SensitiveParameter] string $token): void
 	{
-		$lock = $client->lock($name, autoRelease: false);
 		try {
-			// Another library's lock has no fence, and needs none.
-			if ($state['token'] !== null && $state['fence'] !== null) {
-				$lock->attach($state['token']);
-			}
-		} catch (LostException | ServerException) {
-			// The lock is about to expire, or Redis refuses to write. The release may still work.
+			$client->lock($name, autoRelease: false)->attach($token);
+		} catch (LostException) {
+			// The lock is about to expire. The release may still work.
+		} catch (QuorumException $failure) {
+			$refusals = array_filter($failure->errors, static fn ($error): bool => $error instanceof ServerException);
+			throw reset($refusals) ?: $failure;
 		}
 	}
 
