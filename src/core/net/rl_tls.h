@@ -57,6 +57,7 @@ void rl_tls_free(rl_tls *tls);
 ssize_t rl_tls_read(rl_tls *tls, char *to, size_t size);
 ssize_t rl_tls_write(rl_tls *tls, const char *data, size_t length);
 
+/* The longest text of rl_tls_explain(), with its NUL. */
 enum { RL_TLS_PROBLEM_SIZE = 448 };
 
 /*
