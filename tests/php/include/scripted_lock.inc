@@ -55,7 +55,7 @@ final class ScriptedLock
 	{
 		$included[$file] = true;
 		return preg_replace_callback(
-			'/^--include (\S+)$/m',
+			'/^\t*--include (\S+)$/m',
 			fn (array $found): string => isset($included[$found[1]]) ? '' : self::source($found[1], $included),
 			file_get_contents(__DIR__ . "/../../../src/lua/$file"),
 		);
