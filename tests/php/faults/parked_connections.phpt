@@ -26,6 +26,9 @@ $abandon = function () use ($client, $before): int {
 			$client->lock("name $i")->acquire();
 			check(false, 'an acquire was answered');
 		} catch (RedisLock\UncertainException) {
+		} catch (RedisLock\ConnectionException) {
+			// On a busy machine, the handshake can run out of time. No acquire was abandoned then, so try again.
+			$i--;
 		}
 		$most = max($most, open_descriptors() - $before);
 	}
