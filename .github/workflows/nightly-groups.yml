@@ -15,7 +15,7 @@ jobs:
       matrix:
         # `scripts/test --group tree` checks that these lines have each group of .ci/nightly exactly once.
         include:
-          - groups: asan coverage
+          - groups: asan coverage slow-packages
           - groups: scenarios
           - groups: install demo tooling
           - groups: endurance schedules valgrind sweep fuzz

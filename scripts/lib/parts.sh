@@ -25,6 +25,7 @@ for version in 11 12; do
 	define_part "laravel-$version" integrations "^integrations/laravel, Laravel $version(,|$)"
 done
 define_part symfony  integrations '^integrations/symfony, Symfony '
+define_part slow-packages 'slow-packages'
 define_part packages 'integrations scenarios' \
 	'^integrations/([a-z]+$|pdo on the extension|symfony on (DBAL|the poly))|^Kvrocks'
 define_part faults   scenarios 'fenced writes under faults$|, stalls$|on Galera$|^MySQL: '
