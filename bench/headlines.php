@@ -1,5 +1,5 @@
 <?php
-/* The figures that README.md repeats from the tables of docs/performance.md and bench/README.md. */
+/* The figures that README.md repeats from the tables of docs/reference/performance.md and bench/README.md. */
 declare(strict_types=1);
 
 final class Headlines

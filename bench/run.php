@@ -34,7 +34,7 @@ const SAME_LINES = [
 	],
 ];
 
-const PAGES = [__DIR__ . '/../docs/performance.md', __DIR__ . '/README.md'];
+const PAGES = [__DIR__ . '/../docs/reference/performance.md', __DIR__ . '/README.md'];
 const CHART = __DIR__ . '/../docs/images/network.svg';
 
 /** @param non-empty-list<int|float> $values */
@@ -404,7 +404,7 @@ foreach (['machine', ...$parts ?: ['network', 'cycle', 'waiting', 'renewal', 'se
 	$text = summary($part, (string) ob_get_flush());
 	$pages = preg_replace_callback("~<!-- bench: $part -->\n\K.*?(?=<!-- /bench -->)~s", static fn () => "$text\n", $pages, 1, $found);
 	if ($found === 0) {
-		throw new RuntimeException("Neither docs/performance.md nor bench/README.md has a place for $part");
+		throw new RuntimeException("Neither docs/reference/performance.md nor bench/README.md has a place for $part");
 	}
 }
 if ($options['write']) {

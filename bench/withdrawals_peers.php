@@ -127,4 +127,4 @@ $headline = vsprintf(
 		. '%s with `WithoutOverlapping` and a duplicate check, and %s with `Fenced`.',
 	[number_format($withdrawals), ...$rows['time on 3 accounts']],
 );
-publish('peers', 'docs/performance.md', table($rows) . "\n$machine. $distance", $headline);
+publish('peers', 'docs/reference/performance.md', table($rows) . "\n$machine. $distance", $headline);

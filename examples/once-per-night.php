@@ -1,7 +1,7 @@
 <?php
 
 /*
- * Builds one report for each night, however many machines start it. See docs/cron.md#once-per-night.
+ * Builds one report for each night, however many machines start it. See docs/recipes/cron.md#once-per-night.
  *
  * Schedule it several times a night, so that it is retried after a crash. PHP's time zone often differs from cron's,
  * so let cron pass the date:
@@ -9,7 +9,7 @@
  *   0,15,30,45 3-5 * * * bin/report $(date +\%F)
  *
  * If a server freezes until its lock expires, the report may be built twice, but the primary key ensures that only one
- * is saved. To send the report by email, use an outbox table: see docs/lost-locks.md#what-cannot-be-fenced.
+ * is saved. To send the report by email, use an outbox table: see docs/extension/long-jobs.md#what-cannot-be-fenced.
  *
  * On MySQL or MariaDB, replace `ON CONFLICT (x) DO NOTHING` with `ON DUPLICATE KEY UPDATE x = x`. Declare the key
  * column as VARBINARY, because lock names are case-sensitive and these databases ignore case by default.

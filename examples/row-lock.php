@@ -1,7 +1,7 @@
 <?php
 
 /*
- * Reads a balance, computes and writes it under the database's own lock. See docs/database-only.md#a-row-lock.
+ * Reads a balance, computes and writes it under the database's own lock. See docs/recipes/database-only.md#a-row-lock.
  * SQLite has no row locks, so there the transaction locks the whole database.
  */
 

@@ -61,7 +61,7 @@ tests:
                 web (invoice) lost 1 lock(s) in the last 10 minutes, so two workers may have held the same lock. Only
                 fenced writes are protected against this. Check Redis for evictions, restarts without persistence,
                 FLUSHALL, clock changes and forced releases.
-              runbook: docs/metrics.md#redislocklost
+              runbook: docs/operations/metrics.md#redislocklost
       - {eval_time: 55m, alertname: RedislockLost}
 
   # Without redislock.stats_groups there is no such label.
@@ -84,7 +84,7 @@ tests:
                 5% of the locks in web had already expired when they were released or renewed. Increase the TTL or
                 enable automatic renewal. This figure also includes Client::release() calls whose owner token did not
                 hold the lock.
-              runbook: docs/metrics.md#redislockreleasedlate
+              runbook: docs/operations/metrics.md#redislockreleasedlate
 
   - name: two of a hundred need 90 % of the lease or more
     interval: 1m
@@ -104,7 +104,7 @@ tests:
               description: >-
                 1% of the locks in web (invoice) use at least 95% of their TTL before they are released. Increase the
                 TTL or enable automatic renewal.
-              runbook: docs/metrics.md#redislockleasenearlyused
+              runbook: docs/operations/metrics.md#redislockleasenearlyused
 
   # A grant that came too late is the client's own slowness.
   - name: one call in ten fails
@@ -127,7 +127,7 @@ tests:
               description: >-
                 web has 0.10 failed lock operations per acquire call, including failed renewals and releases. Check the
                 application's log for the exceptions.
-              runbook: docs/metrics.md#redislockfailing
+              runbook: docs/operations/metrics.md#redislockfailing
 
   - name: three renewals fail for each acquire call
     interval: 1m
@@ -144,7 +144,7 @@ tests:
               description: >-
                 web has 3.00 failed lock operations per acquire call, including failed renewals and releases. Check the
                 application's log for the exceptions.
-              runbook: docs/metrics.md#redislockfailing
+              runbook: docs/operations/metrics.md#redislockfailing
 
   - name: calls whose outcome is unknown
     interval: 1m
@@ -162,7 +162,7 @@ tests:
               description: >-
                 In the last 15 minutes, web could not tell whether 15 lock operations had taken effect. Check for an
                 unresponsive Redis server or network problems.
-              runbook: docs/metrics.md#redislockuncertain
+              runbook: docs/operations/metrics.md#redislockuncertain
 
   - name: a third of the waits are in vain
     interval: 1m
@@ -187,7 +187,7 @@ tests:
                 33.33% of the acquire calls in web (invoice) timed out waiting for a lock (errors and immediate refusals
                 are not counted). This includes jobs that waited briefly and were requeued, which is normal, so check
                 whether the queue is growing.
-              runbook: docs/metrics.md#redislockcontention
+              runbook: docs/operations/metrics.md#redislockcontention
 
   - name: one wait in ten takes 5 to 10 seconds
     interval: 1m
@@ -206,7 +206,7 @@ tests:
               description: >-
                 5% of the successful acquire calls in web (invoice) take 7.5s or longer. Do less work while holding the
                 lock, or see the runbook for other remedies.
-              runbook: docs/metrics.md#redislockwaitslong
+              runbook: docs/operations/metrics.md#redislockwaitslong
 
   - name: two commands in a hundred take 0.25 to 0.5 seconds
     interval: 1m
@@ -224,7 +224,7 @@ tests:
               summary: Redis is responding slowly.
               description: >-
                 1% of the lock commands from web take 375ms or longer. Check the network and the server's SLOWLOG.
-              runbook: docs/metrics.md#redislockslow
+              runbook: docs/operations/metrics.md#redislockslow
 
   - name: a connection breaks each second
     interval: 1m
@@ -242,7 +242,7 @@ tests:
               description: >-
                 a is reconnecting to Redis 1.0 times per second. Check the server's timeout and maxclients settings, and
                 any proxy in between.
-              runbook: docs/metrics.md#redislockreconnects
+              runbook: docs/operations/metrics.md#redislockreconnects
 
   # A node that is restarted fails for some minutes; one that is gone does not stop to.
   - name: a node fails for four minutes, and another for ever
@@ -261,7 +261,7 @@ tests:
               description: >-
                 Locks in web will keep working only while a majority of the nodes is healthy. Run redislock doctor to
                 find the failing node, and repair it before another one fails.
-              runbook: docs/metrics.md#redislockquorumnodefailing
+              runbook: docs/operations/metrics.md#redislockquorumnodefailing
 
   - name: a clock was set back
     interval: 1m
@@ -279,7 +279,7 @@ tests:
                 web received fencing tokens that are more than a minute ahead of the server's clock. Usually the clock
                 was set back, or redislock raise-fence was run. If Redis loses its data before the clock catches up, new
                 tokens could be lower than earlier ones, so avoid restarting or flushing it.
-              runbook: docs/metrics.md#redislockfenceahead
+              runbook: docs/operations/metrics.md#redislockfenceahead
 
   - name: nobody answers any more
     interval: 1m
@@ -295,7 +295,7 @@ tests:
               summary: Prometheus is not receiving any redislock metrics.
               description: >-
                 Check that the scrape targets are reachable and that redislock.stats is enabled.
-              runbook: docs/metrics.md#redislocknotscraped
+              runbook: docs/operations/metrics.md#redislocknotscraped
 
   # An hourly job: the third run fails on one host, and finds the lock held on the other.
   - name: a rare job fails
@@ -318,4 +318,4 @@ tests:
               description: >-
                 report on a has not acquired a lock in the last hour, and its lock operations have been failing. Check
                 its log for the exceptions.
-              runbook: docs/metrics.md#redislockworkerfailing
+              runbook: docs/operations/metrics.md#redislockworkerfailing

@@ -1,4 +1,4 @@
-# Alerts on the metrics of redislock, for Prometheus. docs/metrics.md says what to do about each.
+# Alerts on the metrics of redislock, for Prometheus. docs/operations/metrics.md says what to do about each.
 # scripts/test checks them with promtool: ops/redislock.rules.test.yml has a case for every one.
 groups:
   - name: redislock
@@ -13,7 +13,7 @@ groups:
             {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} lost {{ $value | humanize }} lock(s) in the
             last 10 minutes, so two workers may have held the same lock. Only fenced writes are protected against this.
             Check Redis for evictions, restarts without persistence, FLUSHALL, clock changes and forced releases.
-          runbook: docs/metrics.md#redislocklost
+          runbook: docs/operations/metrics.md#redislocklost
 
       - alert: RedislockReleasedLate
         expr: |
@@ -32,7 +32,7 @@ groups:
             {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} had already expired when they were released or
             renewed. Increase the TTL or enable automatic renewal. This figure also includes Client::release() calls
             whose owner token did not hold the lock.
-          runbook: docs/metrics.md#redislockreleasedlate
+          runbook: docs/operations/metrics.md#redislockreleasedlate
 
       - alert: RedislockLeaseNearlyUsed
         expr: histogram_quantile(0.99, sum by (job, group, le) (rate(redislock_lease_used_ratio_bucket[30m]))) > 0.8
@@ -45,7 +45,7 @@ groups:
             1% of the locks in {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} use at least
             {{ $value | humanizePercentage }} of their TTL before they are released. Increase the TTL or enable
             automatic renewal.
-          runbook: docs/metrics.md#redislockleasenearlyused
+          runbook: docs/operations/metrics.md#redislockleasenearlyused
 
       - alert: RedislockFailing
         expr: |
@@ -58,7 +58,7 @@ groups:
           description: >-
             {{ $labels.job }} has {{ $value | printf "%.2f" }} failed lock operations per acquire call, including failed
             renewals and releases. Check the application's log for the exceptions.
-          runbook: docs/metrics.md#redislockfailing
+          runbook: docs/operations/metrics.md#redislockfailing
 
       # A job that runs once an hour or once a night never fails for 5 minutes in a row.
       - alert: RedislockWorkerFailing
@@ -73,7 +73,7 @@ groups:
           description: >-
             {{ $labels.worker }} on {{ $labels.instance }} has not acquired a lock in the last hour, and its lock
             operations have been failing. Check its log for the exceptions.
-          runbook: docs/metrics.md#redislockworkerfailing
+          runbook: docs/operations/metrics.md#redislockworkerfailing
 
       - alert: RedislockUncertain
         expr: sum by (job) (increase(redislock_errors_total{kind="uncertain"}[15m])) > 5
@@ -84,7 +84,7 @@ groups:
           description: >-
             In the last 15 minutes, {{ $labels.job }} could not tell whether {{ $value | printf "%.0f" }} lock
             operations had taken effect. Check for an unresponsive Redis server or network problems.
-          runbook: docs/metrics.md#redislockuncertain
+          runbook: docs/operations/metrics.md#redislockuncertain
 
       - alert: RedislockContention
         expr: |
@@ -100,7 +100,7 @@ groups:
             {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} timed out waiting for a lock (errors and
             immediate refusals are not counted). This includes jobs that waited briefly and were requeued, which is
             normal, so check whether the queue is growing.
-          runbook: docs/metrics.md#redislockcontention
+          runbook: docs/operations/metrics.md#redislockcontention
 
       - alert: RedislockWaitsLong
         expr: histogram_quantile(0.95, sum by (job, group, le) (rate(redislock_wait_seconds_bucket[15m]))) > 5
@@ -113,7 +113,7 @@ groups:
             5% of the successful acquire calls in {{ $labels.job }}{{ with $labels.group }} ({{ . }}){{ end }} take
             {{ $value | humanizeDuration }} or longer. Do less work while holding the lock, or see the runbook for other
             remedies.
-          runbook: docs/metrics.md#redislockwaitslong
+          runbook: docs/operations/metrics.md#redislockwaitslong
 
       - alert: RedislockSlow
         expr: histogram_quantile(0.99, sum by (job, le) (rate(redislock_round_trip_seconds_bucket[10m]))) > 0.1
@@ -125,7 +125,7 @@ groups:
           description: >-
             1% of the lock commands from {{ $labels.job }} take {{ $value | humanizeDuration }} or longer. Check the
             network and the server's SLOWLOG.
-          runbook: docs/metrics.md#redislockslow
+          runbook: docs/operations/metrics.md#redislockslow
 
       - alert: RedislockReconnects
         expr: sum by (job, instance) (rate(redislock_reconnects_total[10m])) > 0.5
@@ -137,7 +137,7 @@ groups:
           description: >-
             {{ $labels.instance }} is reconnecting to Redis {{ $value | printf "%.1f" }} times per second. Check the
             server's timeout and maxclients settings, and any proxy in between.
-          runbook: docs/metrics.md#redislockreconnects
+          runbook: docs/operations/metrics.md#redislockreconnects
 
       - alert: RedislockQuorumNodeFailing
         expr: sum by (job) (rate(redislock_node_failures_total[5m])) > 0
@@ -149,7 +149,7 @@ groups:
           description: >-
             Locks in {{ $labels.job }} will keep working only while a majority of the nodes is healthy. Run redislock
             doctor to find the failing node, and repair it before another one fails.
-          runbook: docs/metrics.md#redislockquorumnodefailing
+          runbook: docs/operations/metrics.md#redislockquorumnodefailing
 
       - alert: RedislockFenceAhead
         expr: sum by (job) (increase(redislock_fences_ahead_total[1h])) > 0
@@ -161,7 +161,7 @@ groups:
             {{ $labels.job }} received fencing tokens that are more than a minute ahead of the server's clock. Usually
             the clock was set back, or redislock raise-fence was run. If Redis loses its data before the clock catches
             up, new tokens could be lower than earlier ones, so avoid restarting or flushing it.
-          runbook: docs/metrics.md#redislockfenceahead
+          runbook: docs/operations/metrics.md#redislockfenceahead
 
       - alert: RedislockNotScraped
         expr: absent(redislock_build_info)
@@ -172,4 +172,4 @@ groups:
           summary: Prometheus is not receiving any redislock metrics.
           description: >-
             Check that the scrape targets are reachable and that redislock.stats is enabled.
-          runbook: docs/metrics.md#redislocknotscraped
+          runbook: docs/operations/metrics.md#redislocknotscraped

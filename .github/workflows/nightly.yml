@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - name: Build every Dockerfile of the documentation
-        run: tests/system/package/dockerfiles docs/deploying.md
+        run: tests/system/package/dockerfiles docs/operations/deploying.md
 
   macos:
     name: macOS (PHP ${{ matrix.php }})

@@ -7,7 +7,7 @@ run_docs() {
 	mapfile -t options < <(php_options "$so")
 	# The code of a framework's page needs that framework: the tests of its package run it.
 	mapfile -t files < <(tree_files README.md 'docs/*.md' 'examples/*-recipes.md' \
-		':!docs/laravel*.md' ':!docs/symfony*.md' ':!docs/event-loops.md' ':!docs/tenants.md')
+		':!docs/laravel' ':!docs/symfony' ':!docs/extension/event-loops.md')
 	[ ${#files[@]} -gt 0 ] || { fail "docs: there are none"; return; }
 	files+=(integrations/{cli,laravel,polyfill,session,symfony}/README.md stubs/README.md)
 	# scripts/demo runs transfer.php.
@@ -24,7 +24,7 @@ run_docs() {
 	done <"$work/docs.tsv"
 	sed 's/^/       /' "$work/docs.log"
 	program "docs: a planned failover" env "TEST_PHP_EXTRA_ARGS=${options[*]@Q}" "$(php_binary)" "${options[@]}" \
-		"$root/tests/system/docs/planned_failover.php" "$root/docs/failover.md"
+		"$root/tests/system/docs/planned_failover.php" "$root/docs/operations/failover.md"
 	if wanted "docs: an unchecked acquire() is found"; then
 		find_unchecked_acquire "${options[@]}"
 	fi

@@ -65,7 +65,7 @@ final class ApplicationTimeouts
 				null,
 				"doctor could not apply the application's " . implode(', ', $this->refused)
 					. ' from the REDISLOCK_TIMEOUTS variable, so it checked the settings of php.ini instead',
-				"Check these values in your application's redislock configuration. See docs/configuration.md for the "
+				"Check these values in your application's redislock configuration. See docs/reference/configuration.md for the "
 					. 'allowed range.',
 			);
 		}

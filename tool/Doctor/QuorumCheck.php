@@ -9,7 +9,7 @@ use RedisLock\Tool\Redis\QuorumNode;
 /** Whether the nodes of a quorum are what they are taken for: different servers, in service. */
 final class QuorumCheck implements Check
 {
-	private const NEW_LIST = 'Follow "Changing the list of servers" in docs/quorum.md, because workers with different '
+	private const NEW_LIST = 'Follow "Changing the list of servers" in docs/operations/quorum.md, because workers with different '
 		. 'lists can hold the same lock.';
 
 	public function title(): string
@@ -38,7 +38,7 @@ final class QuorumCheck implements Check
 			'restarting nodes in quick succession can lose a lock, because a restarted node only gets the lock back '
 				. 'when its holder renews it',
 			'Before you restart the next node, wait until the previous one is back in service and every lock has been '
-				. 'renewed. See docs/quorum.md.',
+				. 'renewed. See docs/operations/quorum.md.',
 		);
 		$inService = 0;
 		foreach ($patient->admins as $node) {
@@ -107,7 +107,7 @@ final class QuorumCheck implements Check
 					implode(', ', $addresses) . ' are on the same machine (' . $host
 						. '), so a single outage takes all of them down',
 					'Run each node on its own machine, with independent power and networking. Move one node at a time, '
-						. 'as in "Restarting and replacing nodes" in docs/quorum.md. Otherwise, two workers can hold '
+						. 'as in "Restarting and replacing nodes" in docs/operations/quorum.md. Otherwise, two workers can hold '
 						. 'the same lock.',
 				);
 			}

@@ -65,7 +65,7 @@ final class StoreTest extends ApplicationTestCase
 		$this->assertTrue(Cache::lock($name, 100)->get());
 	}
 
-	/** The line of docs/laravel.md. */
+	/** The line of docs/laravel/README.md. */
 	public function testAnEntryThatIsComputedOnce(): void
 	{
 		$blocked = fn () => (int) $this->redis()->info('clients')['blocked_clients'];
@@ -97,7 +97,7 @@ final class StoreTest extends ApplicationTestCase
 	public function testCommands(): void
 	{
 		$this->assertSame(0, Artisan::call('redislock:inspect', ['name' => 'a']));
-		$this->assertStringContainsString("free\nlooked under the prefix \"app:$this->id:\". For a tenant's lock, see docs/tenants.md#commands\nlast fence: none\nwaiting processes: no\nparked jobs: 0\nprefix for the command-line tool: --prefix=app:$this->id:\n", Artisan::output());
+		$this->assertStringContainsString("free\nlooked under the prefix \"app:$this->id:\". For a tenant's lock, see docs/laravel/tenants.md#commands\nlast fence: none\nwaiting processes: no\nparked jobs: 0\nprefix for the command-line tool: --prefix=app:$this->id:\n", Artisan::output());
 
 		$lock = Cache::lock('a', 100);
 		$lock->get();

@@ -497,7 +497,7 @@ void cluster_begin(void)
 		node->joins = node->importing = node->migrating = node->receives = false;
 		node->writes = node->imported = 0;
 		node->replicated_since = node->lags_until = 0;
-		/* Leases and lost fences move with the difference of their clocks: docs/guarantees.md. */
+		/* Leases and lost fences move with the difference of their clocks: docs/reference/guarantees.md. */
 		node->offset = node_all[0].offset;
 		node->rate = node_all[0].rate;
 	}

@@ -288,7 +288,7 @@ static void think(process *process)
 	}
 }
 
-/* A signal handler may use another lock in the middle of a call: docs/locks.md promises it. */
+/* A signal handler may use another lock in the middle of a call: docs/extension/README.md promises it. */
 static void handle_signal(process *process)
 {
 	rl_error error;

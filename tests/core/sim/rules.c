@@ -27,7 +27,7 @@ typedef struct acquisition {
 static acquisition acquisitions[ACQUISITIONS];
 static int acquisition_count;
 
-/* False if a node's clock was set: leases can end early then, and docs/guarantees.md promises only the fences. */
+/* False if a node's clock was set: leases can end early then, and docs/reference/guarantees.md promises only the fences. */
 static bool exclusive;
 
 /* When the lock last changed its master, or its slot was last being moved. */
@@ -140,7 +140,7 @@ static void check_lease(const process *process)
 }
 
 /*
- * To release and renew, all processes with one token are one owner (docs/api.md, acquire). So none of them can
+ * To release and renew, all processes with one token are one owner (docs/reference/api.md, acquire). So none of them can
  * rely on the lock against the others. detach() ends that.
  */
 void rules_granted(store_text token, process *to)

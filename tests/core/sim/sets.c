@@ -9,7 +9,7 @@
 
 enum {
 	NAMES = 8,
-	/* Promise 7 of docs/guarantees.md: command timeouts beside the wait. */
+	/* Promise 7 of docs/reference/guarantees.md: command timeouts beside the wait. */
 	ACQUIRE_TIMEOUTS = 9,
 	RELEASE_TIMEOUTS = 3,
 	RENEW_TIMEOUTS = 2,

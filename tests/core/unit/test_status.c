@@ -153,9 +153,9 @@ static void a_missing_permission_names_the_documentation(void **state)
 	(void) state;
 	assert_string_equal(error.code, "NOPERM");
 	assert_contains(error.message, "'evalsha'");
-	assert_contains(error.message, "docs/redis-setup.md");
+	assert_contains(error.message, "docs/operations/redis-setup.md");
 	error = reply_error_text("NOPERMISSION x");
-	assert_contains_not(error.message, "docs/redis-setup.md");
+	assert_contains_not(error.message, "docs/operations/redis-setup.md");
 }
 
 static void a_missing_key_pattern_asks_for_no_command(void **state)

@@ -112,7 +112,7 @@ final class Scene
 			array_push($records, ...$own);
 			$this->report('no progress', $missing);
 		}
-		// SENTINEL FAILOVER leaves two masters for a moment: docs/guarantees.md.
+		// SENTINEL FAILOVER leaves two masters for a moment: docs/reference/guarantees.md.
 		$lossy = $this->deployment instanceof SentinelDeployment && $this->incident === 'failover';
 		$mayBeLost = fn (array $hold) => $lossy && $hold['until'] > $began && $hold['asked'] < $recovered;
 		array_push($this->problems, ...judge($records, $mayBeLost));

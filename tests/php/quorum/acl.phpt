@@ -8,7 +8,7 @@ redislock
 <?php
 require __DIR__ . '/quorum.inc';
 
-// What docs/redis-setup.md says, with this test's prefix.
+// What docs/operations/redis-setup.md says, with this test's prefix.
 $quorum = Quorum::start(3);
 $p = $quorum->prefix;
 $rights = ['+eval', '+evalsha', '+del', '+exists', '+get', '+info', '+pexpire', '+pttl', '+set', '+time'];
@@ -78,7 +78,7 @@ foreach ([...$rights, ...$keys] as $k => $right) {
 // A user that may not ask who the server is: nothing is granted, and it is said why.
 $thrown = quorum_error(array_map($quorum->address(...), $quorum->all()), fn () => $client('noinfo', '+info')->lock('job')->acquire(), 'without +info', [RedisLock\ServerException::class]);
 same(['NOPERM'], array_values(array_unique(array_column($thrown->errors, 'redisCode'))), 'without +info: NOPERM');
-check(str_contains(implode(' ', array_map(show(...), $thrown->errors)), 'docs/redis-setup.md'), 'and where to read on');
+check(str_contains(implode(' ', array_map(show(...), $thrown->errors)), 'docs/operations/redis-setup.md'), 'and where to read on');
 done();
 ?>
 --EXPECT--

@@ -9,7 +9,7 @@ redislock
 require __DIR__ . '/tool.inc';
 require __DIR__ . '/../include/cluster.inc';
 
-// The table of docs/redis-setup.md. Every service refuses these.
+// The table of docs/operations/redis-setup.md. Every service refuses these.
 $all = 'bgrewriteaof bgsave debug migrate replicaof save shutdown';
 $slots = 'cluster|addslots cluster|delslots cluster|setslot';
 $elastiCache = "$slots acl|deluser acl|load acl|save acl|setuser cluster|addslotsrange cluster|bumpepoch cluster|delslotsrange cluster|failover"

@@ -13,7 +13,7 @@ final class PaymentPage
 {
 	public static function sqlToPayAgain(): string
 	{
-		return self::block('docs/payments.md', 'sql', 'UPDATE orders');
+		return self::block('docs/recipes/payments.md', 'sql', 'UPDATE orders');
 	}
 
 	/**

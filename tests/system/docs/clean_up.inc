@@ -1,6 +1,6 @@
 <?php
 
-/* The default age that docs/once.md gives for the clean-up of docs/php-reference.md. */
+/* The default age that docs/once.md gives for the clean-up of docs/pdo/reference.md. */
 
 declare(strict_types=1);
 

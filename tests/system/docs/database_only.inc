@@ -1,6 +1,6 @@
 <?php
 
-/* The tables and variables for the plain PHP blocks of docs/database-only.md. */
+/* The tables and variables for the plain PHP blocks of docs/recipes/database-only.md. */
 
 declare(strict_types=1);
 

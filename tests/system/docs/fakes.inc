@@ -1,6 +1,6 @@
 <?php
 
-/* What a reader of docs/testing.md has installed: redislock/pdo, and the fakes of redislock/polyfill. */
+/* What a reader of docs/pdo/testing.md has installed: redislock/pdo, and the fakes of redislock/polyfill. */
 
 declare(strict_types=1);
 

@@ -1,6 +1,6 @@
 <?php
 
-/* The holder of docs/php-reference.md is refused once a later holder has come. */
+/* The holder of docs/pdo/reference.md is refused once a later holder has come. */
 
 declare(strict_types=1);
 

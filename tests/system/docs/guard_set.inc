@@ -1,6 +1,6 @@
 <?php
 
-/* The lock set of docs/php-reference.md is rejected if any one of its locks has a newer holder, and skips a retry. */
+/* The lock set of docs/pdo/reference.md is rejected if any one of its locks has a newer holder, and skips a retry. */
 
 declare(strict_types=1);
 

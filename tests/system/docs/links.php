@@ -37,7 +37,7 @@ function links_of(string $file): iterable
 }
 
 foreach (array_filter(file('php://stdin', FILE_IGNORE_NEW_LINES), is_file(...)) as $file) {
-	$isOfManual = preg_match('~^docs/((?!README)[^/]*\.md)$~', $file, $page) === 1;
+	$isOfManual = preg_match('~^docs/((?!README|internals/).*\.md)$~', $file, $page) === 1;
 	if ($isOfManual && !str_contains(file_get_contents('docs/README.md'), "]($page[1])")) {
 		echo "docs/README.md: it does not link to $file\n";
 	}

@@ -1,6 +1,6 @@
 <?php
 
-/* A task of docs/fencing.md has done its work, and its second run changes nothing. */
+/* A task of docs/pdo/README.md has done its work, and its second run changes nothing. */
 
 declare(strict_types=1);
 

@@ -1,6 +1,6 @@
 <?php
 
-/* The transfer of docs/fencing.md moves the money, and refuses what would create or lose some. */
+/* The transfer of docs/pdo/README.md moves the money, and refuses what would create or lose some. */
 
 declare(strict_types=1);
 

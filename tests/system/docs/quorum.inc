@@ -1,5 +1,5 @@
 <?php
-/* The reader's three new servers and php.ini, for the example in docs/quorum.md. */
+/* The reader's three new servers and php.ini, for the example in docs/operations/quorum.md. */
 declare(strict_types=1);
 
 require __DIR__ . '/../../php/quorum/quorum.inc';

@@ -1,6 +1,6 @@
 <?php
 
-/* After the example of docs/quorum.md, the new nodes are in service. */
+/* After the example of docs/operations/quorum.md, the new nodes are in service. */
 
 declare(strict_types=1);
 

@@ -1,6 +1,6 @@
 <?php
 
-/* The rate limit of docs/shared-locks.md lets ten calls through, although each has released its permit. */
+/* The rate limit of docs/extension/shared-locks.md lets ten calls through, although each has released its permit. */
 
 declare(strict_types=1);
 

@@ -1,5 +1,5 @@
 <?php
-/* The package of docs/sessions.md as Composer would load it, and a folder for the session's file. */
+/* The package of docs/recipes/sessions.md as Composer would load it, and a folder for the session's file. */
 declare(strict_types=1);
 
 array_map(static fn (string $file) => require_once $file, glob(__DIR__ . '/../../../integrations/session/src/*.php'));

@@ -1,6 +1,6 @@
 <?php
 
-/* The database and the values that a reader of the quick start in docs/fencing.md has. */
+/* The database and the values that a reader of the quick start in docs/pdo/README.md has. */
 
 declare(strict_types=1);
 

@@ -96,14 +96,14 @@ foreach (['redislock.rules.yml' => ['check', 'rules'], 'redislock.rules.test.yml
 }
 $rules = file_get_contents(OPS . '/redislock.rules.yml');
 $cases = file_get_contents(OPS . '/redislock.rules.test.yml');
-$page = file_get_contents(__DIR__ . '/../../../docs/metrics.md');
+$page = file_get_contents(__DIR__ . '/../../../docs/operations/metrics.md');
 preg_match_all('/^      - alert: (\w+)\n(.*?)(?=^      - alert:|\z)/ms', $rules, $alerts, PREG_SET_ORDER);
 expect(count($alerts) > 0, 'no alert was found in the rules');
 foreach ($alerts as [, $alert, $rule]) {
 	expect(preg_match("/alertname: $alert\n +exp_alerts:/", $cases) === 1, "no case makes $alert fire");
 	expect(preg_match("/alertname: $alert\}/", $cases) === 1, "no case leaves $alert silent");
-	expect(str_contains($rule, 'runbook: docs/metrics.md#' . strtolower($alert)), "$alert names no runbook");
-	expect(str_contains($page, "\n### $alert\n"), "docs/metrics.md does not explain $alert");
+	expect(str_contains($rule, 'runbook: docs/operations/metrics.md#' . strtolower($alert)), "$alert names no runbook");
+	expect(str_contains($page, "\n### $alert\n"), "docs/operations/metrics.md does not explain $alert");
 	foreach (['severity:', 'summary:', 'description:', 'expr:'] as $key) {
 		expect(str_contains($rule, $key), "$alert has no $key");
 	}
@@ -112,13 +112,13 @@ foreach ($alerts as [, $alert, $rule]) {
 	}
 }
 preg_match_all('/^### (Redislock\w+)$/m', $page, $explained);
-expect($explained[1] === array_column($alerts, 1), 'docs/metrics.md explains other alerts than there are, or in another order');
+expect($explained[1] === array_column($alerts, 1), 'docs/operations/metrics.md explains other alerts than there are, or in another order');
 foreach (array_keys($types) as $name) {
-	expect(str_contains($page, "`$name`"), "docs/metrics.md does not have $name");
+	expect(str_contains($page, "`$name`"), "docs/operations/metrics.md does not have $name");
 }
 preg_match_all('/^\| `(redislock_\w+)` \|/m', $page, $documented);
 foreach ($documented[1] as $name) {
-	expect(isset($types[$name]), "docs/metrics.md has $name, which there is not");
+	expect(isset($types[$name]), "docs/operations/metrics.md has $name, which there is not");
 }
 
 // The manual's recipe for cron, run by real processes: two runs succeed, and then Redis is away.

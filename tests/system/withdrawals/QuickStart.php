@@ -73,7 +73,7 @@ final class QuickStart
 	/** @return array<string, string> the blocks that begin with a file's name, by that name */
 	private static function filesOfPage(string $framework): array
 	{
-		$page = file_get_contents(__DIR__ . "/../../../docs/$framework.md");
+		$page = file_get_contents(__DIR__ . "/../../../docs/$framework/README.md");
 		preg_match_all('~^```\w+\n((?:<\?php\s//|#) (\S+\.(?:php|yaml))\n.*?)^```$~ms', $page, $blocks);
 		return array_combine($blocks[2], $blocks[1]);
 	}

@@ -10,7 +10,7 @@ use Spatie\Multitenancy\Tasks\PrefixCacheTask;
 use Spatie\Multitenancy\Tasks\SwitchTenantDatabaseTask;
 use Spatie\Multitenancy\TenantFinder\DomainTenantFinder;
 
-/** docs/tenants.md with spatie/laravel-multitenancy, which switches the database and cache.prefix. */
+/** docs/laravel/tenants.md with spatie/laravel-multitenancy, which switches the database and cache.prefix. */
 final class SpatiePageTest extends TenantsPageTestCase
 {
 	protected const TENANTS = ['1', '2'];

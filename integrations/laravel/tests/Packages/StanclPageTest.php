@@ -7,7 +7,7 @@ namespace RedisLock\Laravel\Tests\Packages;
 use Stancl\Tenancy\Database\Concerns\CentralConnection;
 use Stancl\Tenancy\Middleware\InitializeTenancyByDomain;
 
-/** docs/tenants.md with stancl/tenancy 3, and its default bootstrappers. */
+/** docs/laravel/tenants.md with stancl/tenancy 3, and its default bootstrappers. */
 final class StanclPageTest extends TenantsPageTestCase
 {
 	protected const TENANTS = ['acme', 'bolt'];

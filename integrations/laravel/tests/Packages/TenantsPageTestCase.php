@@ -13,7 +13,7 @@ use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
 
 /**
- * Runs the application of docs/tenants.md, with the code of that page, in real web servers and workers. Its sessions,
+ * Runs the application of docs/laravel/tenants.md, with the code of that page, in real web servers and workers. Its sessions,
  * cache and queue are in Redis. Each of its two tenants has a wallet 7, and they share workshop 1.
  */
 abstract class TenantsPageTestCase extends DatabaseTestCase
@@ -182,7 +182,7 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 	/** Returns the page's block that begins with that text. */
 	protected static function block(string $start): string
 	{
-		$page = (string) file_get_contents(__DIR__ . '/../../../../docs/tenants.md');
+		$page = (string) file_get_contents(__DIR__ . '/../../../../docs/laravel/tenants.md');
 		$pattern = '/^```\w+\n((?:<\?php\n)?' . preg_quote($start, '/') . '.*?)^```$/ms';
 		self::assertSame(1, preg_match_all($pattern, $page, $blocks), $start);
 		return $blocks[1][0];

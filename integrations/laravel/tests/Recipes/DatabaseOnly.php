@@ -7,7 +7,7 @@ namespace RedisLock\Laravel\Tests\Recipes;
 use App\Models\Wallet;
 use Illuminate\Support\Facades\DB;
 
-/** The examples of docs/database-only.md. The group "docs" compares the page with this file. */
+/** The examples of docs/recipes/database-only.md. The group "docs" compares the page with this file. */
 final class DatabaseOnly
 {
 	public static function subscribe(string $email): void

@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-// The Laravel code of docs/fenced-writes.md and docs/laravel-cases.md. Both pages are compared with this file, and
+// The Laravel code of docs/reference/fenced-writes.md and docs/laravel/cases.md. Both pages are compared with this file, and
 // RejectionRecipesTest runs it.
 
 namespace RedisLock\Laravel\Tests\Recipes;

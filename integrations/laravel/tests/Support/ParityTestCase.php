@@ -36,8 +36,8 @@ abstract class ParityTestCase extends QueueTestCase
 	protected function assertDiffers(string $row, mixed $laravel, mixed $ours, Closure $scenario): void
 	{
 		$this->assertSame([$laravel, $ours], $this->outcomes($scenario));
-		$guide = file_get_contents(__DIR__ . '/../../../../docs/laravel-cache.md');
-		$this->assertTrue(str_contains($guide, "\n| $row"), "docs/laravel-cache.md does not list: $row");
+		$guide = file_get_contents(__DIR__ . '/../../../../docs/laravel/cache-driver.md');
+		$this->assertTrue(str_contains($guide, "\n| $row"), "docs/laravel/cache-driver.md does not list: $row");
 	}
 
 	/** The result, or the short name of the exception. */

@@ -18,7 +18,7 @@ use RedisLock\Laravel\Testing\InteractsWithLocks;
 use RedisLock\Laravel\Tests\Recipes\Wallets;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 
-/** The examples of docs/laravel-requests.md, in an application's own test with the array store. */
+/** The examples of docs/laravel/requests.md, in an application's own test with the array store. */
 final class RunInTestsTest extends DatabaseTestCase
 {
 	use InteractsWithLocks;

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Parity;
 
-/** Compares a run with that of the extension. The strings here quote README.md or docs/polyfill.md. */
+/** Compares a run with that of the extension. The strings here quote README.md or docs/reference/polyfill.md. */
 final class Comparison
 {
 	/** Two objects have held a lock with one owner token. */

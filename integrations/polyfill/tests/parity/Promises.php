@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Parity;
 
-/** Checks one run against docs/api.md and docs/guarantees.md, because all implementations can be wrong alike. */
+/** Checks one run against docs/reference/api.md and docs/reference/guarantees.md, because all implementations can be wrong alike. */
 final class Promises
 {
 	/** @var array<string, int> the largest fencing token of each lock */
@@ -81,7 +81,7 @@ final class Promises
 		if ($outcome->fences === null || $outcome->step->call === 'guard') {
 			return null;
 		}
-		// docs/api.md has this limit: Redis takes the fencing token of an attach() for that of an earlier send.
+		// docs/reference/api.md has this limit: Redis takes the fencing token of an attach() for that of an earlier send.
 		$mayRepeat = $outcome->step->call === 'upgrade' && isset($this->contested[$this->tokens[$outcome->subject]]);
 		foreach ($this->program->names($outcome->subject) as $name) {
 			$fence = $outcome->fences[$name] ?? $outcome->fences;

@@ -2,7 +2,7 @@
 
 /*
  * Runs generated programs on the extension, on the polyfill with phpredis and with Predis, and on FakeClient. All must
- * keep the promises of the manual, and may only differ where docs/polyfill.md or README.md says so.
+ * keep the promises of the manual, and may only differ where docs/reference/polyfill.md or README.md says so.
  *
  *   integrations/polyfill/test parity
  *
@@ -101,11 +101,11 @@ foreach ($totals as $what => $total) {
 	check($total > 0 || $count < 100 || $failures !== [], "there were $what");
 }
 $docs = __DIR__ . '/../../../../docs';
-$pages = file_get_contents("$docs/polyfill.md") . file_get_contents(__DIR__ . '/README.md');
+$pages = file_get_contents("$docs/reference/polyfill.md") . file_get_contents(__DIR__ . '/README.md');
 $manual = preg_replace('/\s+/', ' ', $pages);
 foreach ($listed as $words => $total) {
 	echo "$total runs differ as listed: $words\n";
-	check(str_contains($manual, $words), "docs/polyfill.md or README.md says: $words");
+	check(str_contains($manual, $words), "docs/reference/polyfill.md or README.md says: $words");
 }
 done();
 exit(\Checks::$failed > 0 ? 1 : 0);

@@ -18,7 +18,7 @@ use RedisLock\Symfony\Tests\Fence\Webhook\WebhookTestCase;
 use RedisLock\Testing\FakeClient;
 use RedisLock\Tests\Support\Environment;
 
-/** The examples of docs/symfony-requests.md. */
+/** The examples of docs/symfony/requests.md. */
 #[Group('fence')]
 final class FencedRecipesTest extends WebhookTestCase
 {

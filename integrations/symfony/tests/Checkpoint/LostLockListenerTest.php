@@ -21,7 +21,7 @@ use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 
 require_once __DIR__ . '/../QuickStart/LostLockListener.php';
 
-/** The listener of docs/fenced-writes.md finds a loss however it is wrapped, and can write after it. */
+/** The listener of docs/reference/fenced-writes.md finds a loss however it is wrapped, and can write after it. */
 #[Group('fence')]
 final class LostLockListenerTest extends FenceTestCase
 {

@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-// SkeletonTest runs this in the application of docs/symfony.md, with doctrine_transaction and a queue on a connection
+// SkeletonTest runs this in the application of docs/symfony/README.md, with doctrine_transaction and a queue on a connection
 // of its own. The page's code meets bad input, missing rows, an early follow-up, a held lock and an outage. It must
 // write once, or refuse and then write on the retry.
 
@@ -170,7 +170,7 @@ same(500, post('/customers/27/waive'), 'the controller after a later holder');
 expect_books(27, 'after an overtaken request');
 
 $entries = fn (): int => db()->fetchOne('SELECT COUNT(*) FROM job_log');
-same(0, $entries(), 'the listener of docs/fenced-writes.md has ignored the other failures');
+same(0, $entries(), 'the listener of docs/reference/fenced-writes.md has ignored the other failures');
 bill(27, 'overtaken');
 expect_retry('BillCustomer', 'an overtaken message');
 same(1, $entries(), 'the listener logs the rejection');

@@ -3,7 +3,7 @@
 declare(strict_types=1);
 
 // SkeletonTest runs this with session locking. A request reads another session through the service that
-// docs/sessions.md names, which is "advised" here. It must keep its own lock, and must not take the other one.
+// docs/recipes/sessions.md names, which is "advised" here. It must keep its own lock, and must not take the other one.
 
 namespace RedisLock\Symfony\Tests\QuickStart;
 

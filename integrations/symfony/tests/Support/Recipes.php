@@ -5,7 +5,7 @@ namespace RedisLock\Symfony\Tests\Support;
 
 /**
  * Composer's plugin Flex makes the files of a new application by recipes from GitHub. Where it cannot reach them, it takes
- * what is in its cache; so these are put there. They have the settings of Symfony's own as far as docs/symfony.md meets them.
+ * what is in its cache; so these are put there. They have the settings of Symfony's own as far as docs/symfony/README.md meets them.
  */
 final class Recipes
 {

@@ -20,9 +20,9 @@ final class Manual
 
 	public static function of(string $tree): self
 	{
-		$pages = glob("$tree/{README,docs/*,integrations/*/README}.md", GLOB_BRACE);
-		// That page names what even older versions had.
-		$pages = preg_grep('/upgrading-older/', $pages, PREG_GREP_INVERT);
+		$pages = glob("$tree/{README,docs/*,docs/*/*,integrations/*/README}.md", GLOB_BRACE);
+		// The internals promise nothing, and the other page names what even older versions had.
+		$pages = preg_grep('~/docs/internals/|upgrading-older~', $pages, PREG_GREP_INVERT);
 		return new self(implode("\n", array_map(file_get_contents(...), $pages)));
 	}
 

@@ -1,6 +1,6 @@
 <?php
 
-/* The reader's jobs, for the example in docs/lost-locks.md. */
+/* The reader's jobs, for the example in docs/extension/long-jobs.md. */
 
 declare(strict_types=1);
 

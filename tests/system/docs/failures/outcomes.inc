@@ -1,6 +1,6 @@
 <?php
 
-/* Each catch block of "Handling failures" in docs/locks.md says the truth about the work. */
+/* Each catch block of "Handling failures" in docs/extension/README.md says the truth about the work. */
 
 declare(strict_types=1);
 

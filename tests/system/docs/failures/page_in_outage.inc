@@ -1,6 +1,6 @@
 <?php
 
-/* The page of docs/recipes.md builds its report exactly once, whenever Redis fails. */
+/* The page of docs/recipes/web-requests.md builds its report exactly once, whenever Redis fails. */
 
 declare(strict_types=1);
 

@@ -56,7 +56,7 @@ final class Section
 			$step();
 		}
 		if (str_contains($this->text, '#persisting-changes)')) {
-			(new self($this->docs, 'redis-setup.md', 'Persisting changes'))->follow($run);
+			(new self($this->docs, 'operations/redis-setup.md', 'Persisting changes'))->follow($run);
 		}
 	}
 

@@ -22,20 +22,21 @@ require __DIR__ . '/scenes.php';
 
 $docs = $argv[1];
 $scenes = [
-	['persistence', 'redis-setup.md', 'Persistence'],
-	['eviction', 'redis-setup.md', 'Eviction'],
-	['replicas', 'failover.md', 'Partitioned masters'],
-	['password', 'configuration.md', 'Rotating credentials'],
-	['move', 'redis-setup.md', 'Moving to another server'],
-	['acl_user', 'redis-setup.md', 'ACL permissions'],
+	['persistence', 'operations/redis-setup.md', 'Persistence'],
+	['eviction', 'operations/redis-setup.md', 'Eviction'],
+	['replicas', 'operations/failover.md', 'Partitioned masters'],
+	['password', 'reference/configuration.md', 'Rotating credentials'],
+	['move', 'operations/redis-setup.md', 'Moving to another server'],
+	['acl_user', 'operations/redis-setup.md', 'ACL permissions'],
 	['breaking_a_lock', 'troubleshooting.md', 'Breaking a lock'],
 ];
 // A checklist that names a setting, instead of linking to its procedure, must be safe to follow by itself.
-foreach (glob("$docs/*-production.md") as $checklist) {
-	$section = new Section($docs, basename($checklist), '1. Prepare Redis');
+foreach (glob("$docs/{operations/README,*/production}.md", GLOB_BRACE) as $checklist) {
+	$page = substr($checklist, strlen("$docs/"));
+	$section = new Section($docs, $page, '1. Prepare Redis');
 	foreach (['persistence' => 'appendonly', 'eviction' => 'maxmemory-policy'] as $scene => $setting) {
 		if (str_contains($section->text, $setting)) {
-			$scenes[] = [$scene, basename($checklist), '1. Prepare Redis'];
+			$scenes[] = [$scene, $page, '1. Prepare Redis'];
 		}
 	}
 }

@@ -1,6 +1,6 @@
 <?php
 
-/* The reader's switch, for the example in docs/migrating.md. */
+/* The reader's switch, for the example in docs/extension/from-set-nx.md. */
 
 declare(strict_types=1);
 

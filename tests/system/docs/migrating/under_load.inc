@@ -1,7 +1,7 @@
 <?php
 
 /*
- * Follows docs/migrating.md there and back, one worker at a time, while all workers compete for one lock.
+ * Follows docs/extension/from-set-nx.md there and back, one worker at a time, while all workers compete for one lock.
  * In each stage, every worker must get its turns, and no two may ever overlap.
  */
 
@@ -56,7 +56,7 @@ const LOOP = <<<'PHP'
 $server = RedisServer::start();
 $redis = $server->connect();
 preg_match('/^function acquireDuringMove.*?^}/ms', BLOCK, $function);
-$page = file_get_contents(__DIR__ . '/../../../../docs/migrating.md');
+$page = file_get_contents(__DIR__ . '/../../../../docs/extension/from-set-nx.md');
 preg_match('/^```ini\n(.*?)^```/ms', $page, $ini);
 $settings = ['redislock.servers' => $server->dsn(), 'redislock.timeout' => '60'] + parse_ini_string($ini[1]);
 $workers = [];

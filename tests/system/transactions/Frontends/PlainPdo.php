@@ -12,7 +12,7 @@ use RedisLock\Tests\Transactions\Databases\Database;
 use Throwable;
 use WeakMap;
 
-/** FenceGuard, used as docs/php-reference.md says: a transaction checks before its first read or write. */
+/** FenceGuard, used as docs/pdo/reference.md says: a transaction checks before its first read or write. */
 final class PlainPdo implements Frontend
 {
 	private ?PDO $pdo = null;

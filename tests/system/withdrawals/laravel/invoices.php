@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-// A worker for the jobs of docs/laravel.md, which QuickStart has put into TEST_APP.
+// A worker for the jobs of docs/laravel/README.md, which QuickStart has put into TEST_APP.
 
 namespace RedisLock\Tests\Withdrawals\Laravel;
 

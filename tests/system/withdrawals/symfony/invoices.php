@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-// A worker for the messages and the configuration of docs/symfony.md, which QuickStart has put into TEST_APP.
+// A worker for the messages and the configuration of docs/symfony/README.md, which QuickStart has put into TEST_APP.
 
 namespace RedisLock\Tests\Withdrawals\Symfony;
 

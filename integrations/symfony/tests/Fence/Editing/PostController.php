@@ -10,7 +10,7 @@ use Symfony\Bundle\FrameworkBundle\Controller\AbstractController;
 use Symfony\Component\HttpFoundation\Request;
 use Symfony\Component\HttpFoundation\Response;
 
-/** The edit action of docs/symfony-requests.md. */
+/** The edit action of docs/symfony/requests.md. */
 final class PostController extends AbstractController
 {
 	public function edit(Request $request, int $id, EntityManagerInterface $entities, Fenced $fenced): Response
