@@ -6,6 +6,7 @@ namespace RedisLock\Tool\Redis;
 use RedisLock\Client;
 use RedisLock\Internal;
 use RedisLock\Tool\Support\Arguments;
+use RedisLock\Tool\Support\InputFile;
 use RedisLock\Tool\Support\Output;
 use RedisLock\Tool\Support\Terminal;
 use RedisLock\Tool\Support\Text;
@@ -163,7 +164,7 @@ final class Context
 			return true;
 		});
 		try {
-			$text = file_get_contents($file === '-' ? 'php://stdin' : $file, length: self::MAX_DSN_LENGTH + 1);
+			$text = file_get_contents(InputFile::path($file), length: self::MAX_DSN_LENGTH + 1);
 		} finally {
 			restore_error_handler();
 		}
