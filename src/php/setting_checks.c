@@ -6,8 +6,8 @@
 #include "php_ini.h"
 #include "SAPI.h"
 
-/* Names in php.ini that PHP ignores. They point into PHP's configuration, which never changes after the start. */
-static const char *misspelled_name, *misspelled_prefix;
+/* A name in php.ini that PHP ignores. It points into PHP's configuration, which never changes after the start. */
+static const char *misspelled_prefix;
 
 /* Whether the name begins as ours do, in any case, and also as redis_lock, redis.lock or redislok. Not redis.local. */
 static bool looks_like_ours(const char *name)
@@ -44,17 +44,11 @@ void php_redislock_find_misspelled_settings(void)
 {
 	zend_string *name;
 
-	misspelled_name = misspelled_prefix = NULL;
+	misspelled_prefix = NULL;
 	ZEND_HASH_FOREACH_STR_KEY(php_ini_get_configuration_hash(), name) {
-		/* redislock.quorum_max_ttl was a setting once, so it is no typing error. */
-		if (name == NULL || !looks_like_ours(ZSTR_VAL(name)) || zend_hash_exists(EG(ini_directives), name)
-			|| zend_string_equals_literal(name, "redislock.quorum_max_ttl")) {
-			continue;
-		}
-		if (looks_like_prefix(ZSTR_VAL(name))) {
+		if (name != NULL && looks_like_ours(ZSTR_VAL(name)) && looks_like_prefix(ZSTR_VAL(name))
+			&& !zend_hash_exists(EG(ini_directives), name)) {
 			misspelled_prefix = ZSTR_VAL(name);
-		} else {
-			misspelled_name = ZSTR_VAL(name);
 		}
 	}
 	ZEND_HASH_FOREACH_END();
@@ -167,6 +161,19 @@ static bool names_same_servers(zend_string *text, const php_redislock_servers *l
 	return same;
 }
 
+bool php_redislock_require_server(const rl_client *client)
+{
+	if (client->has_no_server) {
+		/* It names no path, because a page may show it to a visitor. */
+		zend_throw_error(redislock_ce_error,
+			"No Redis server is set for locks. Add redislock.servers = \"redis://HOST:6379\" to the ini file that "
+			"loads the extension, with the same HOST on every machine, and restart PHP. The extension does not read "
+			"the environment variable REDISLOCK_SERVERS. \"redislock doctor\" names that file, and looks for a "
+			"mistake in it");
+	}
+	return !client->has_no_server;
+}
+
 bool php_redislock_check_servers_setting(const php_redislock_servers *list)
 {
 	zend_string *variable = read_variable("REDISLOCK_SERVERS");
@@ -184,12 +191,6 @@ bool php_redislock_check_servers_setting(const php_redislock_servers *list)
 				"file sets that variable. You can also pass the DSN to RedisLock\\Client, or unset the variable");
 			return false;
 		}
-	}
-	if (misspelled_name != NULL && !is_set("redislock.servers", PHP_REDISLOCK_DEFAULT_SERVERS)) {
-		zend_value_error("php.ini has the unknown setting %.*s%s and names no server, so locks would be stored on "
-						 "localhost. Correct that name, or add redislock.servers = \"redis://HOST:6379\"",
-			length_of_name(misspelled_name), misspelled_name, mark_of_cut(misspelled_name));
-		return false;
 	}
 	return true;
 }

@@ -5,6 +5,7 @@
 #ifndef PHP_REDISLOCK_SETTING_CHECKS_H
 #define PHP_REDISLOCK_SETTING_CHECKS_H
 
+#include "../core/routing/rl_client.h"
 #include "servers.h"
 
 /* Called once per process, after the settings have been registered. */
@@ -13,5 +14,11 @@ void php_redislock_find_misspelled_settings(void);
 /* Call these before a client uses the setting. list is what redislock.servers names. False: a ValueError was thrown. */
 bool php_redislock_check_servers_setting(const php_redislock_servers *list);
 bool php_redislock_check_prefix_setting(void);
+
+/*
+ * Call this before a client asks Redis anything. False: a RedisLockError was thrown. That is no Exception, so a program
+ * that goes on without its lock during an outage does not take it for one.
+ */
+bool php_redislock_require_server(const rl_client *client);
 
 #endif

@@ -6,8 +6,10 @@ namespace RedisLock\Tool\Redis;
 use RedisLock\Client;
 use RedisLock\Internal;
 use RedisLock\Tool\Support\Arguments;
+use RedisLock\Tool\Support\ExitCode;
 use RedisLock\Tool\Support\InputFile;
 use RedisLock\Tool\Support\Output;
+use RedisLock\Tool\Support\Stop;
 use RedisLock\Tool\Support\Terminal;
 use RedisLock\Tool\Support\Text;
 use RedisLock\Tool\Support\UsageError;
@@ -122,15 +124,22 @@ final class Context
 		return ($this->given ??= [$this->read('servers', 'REDISLOCK_SERVERS')])[0];
 	}
 
-	/** Lets the extension throw if a default would be used, although php.ini has a misspelled name. */
+	public function hasServer(): bool
+	{
+		return $this->givenServers() !== null || ini_get('redislock.servers') !== '';
+	}
+
+	/** Lets the extension throw if the default prefix would be used, although php.ini has a misspelled name. */
 	public function checkSettings(): void
 	{
-		$isDefault = $this->givenServers() === null && ini_get('redislock.servers') === 'redis://127.0.0.1:6379';
-		new Client($isDefault ? null : $this->dsns(), $this->givenPrefix);
+		new Client($this->hasServer() ? $this->dsns() : null, $this->givenPrefix);
 	}
 
 	private function dsns(): string
 	{
+		if (!$this->hasServer()) {
+			throw new Stop('no Redis server is set. ' . MissingServer::remedy() . $this->hint, ExitCode::CONFIG);
+		}
 		return $this->givenServers() ?? self::joined((string) ini_get('redislock.servers'));
 	}
 

@@ -15,7 +15,7 @@ final class Internal
 {
 	/**
 	 * @return array{
-	 *     servers: non-empty-list<string>,
+	 *     servers: list<string>,
 	 *     prefix: string,
 	 *     connect_timeout: float,
 	 *     timeout: float,
@@ -27,7 +27,7 @@ final class Internal
 	{
 		$place = Place::of($client);
 		return [
-			'servers' => [explode('://', $place->server->dsn->display, 2)[1]],
+			'servers' => $place->server->isMissing ? [] : [explode('://', $place->server->dsn->display, 2)[1]],
 			'prefix' => $place->prefix,
 			'connect_timeout' => $place->server->connectTimeout,
 			'timeout' => $place->server->timeout,

@@ -4,62 +4,49 @@ declare(strict_types=1);
 
 namespace RedisLock\Polyfill;
 
+use RedisLock\RedisLockError;
 use ValueError;
 
 /**
- * Refuses the default server or prefix if there is a sign that the user meant another, as the extension does.
+ * Refuses a missing server, and the default prefix if there is a sign that the user meant another.
  *
  * @internal
  */
 final class SettingChecks
 {
-	private const KNOWN = '~^redislock\.(servers|prefix|(connect_|idle_)?timeout|retry_for|persistent|fence_retention'
-		. '|interrupt|stats(_groups)?|quorum_max_ttl)$~D';
-	private const PREFIX = '~pref|fix~i';
-
 	/** @var ?list<string> */
 	private static ?array $unknown = null;
 
-	public static function defaultServer(): string
+	public static function refuseMissingServer(): never
 	{
-		self::refuseUnreadable('redislock.servers');
-		// This is usually "${REDISLOCK_SERVERS}" in a process that lacks the variable.
-		if (Host::configured('redislock.servers') !== false) {
-			throw new ValueError('redislock.servers is empty. Set it to a DSN such as redis://host:6379');
-		}
-		foreach (preg_grep(self::PREFIX, self::unknownNames(), PREG_GREP_INVERT) ?: [] as $name) {
-			throw new ValueError("php.ini has the unknown setting $name and names no server, so locks would be stored "
-				. 'on localhost. Correct that name, or add redislock.servers = "redis://HOST:6379"');
-		}
-		return 'redis://127.0.0.1:6379';
+		throw new RedisLockError('No Redis server is set for locks. ' . (function_exists('get_cfg_var')
+			? 'Add redislock.servers = "redis://HOST:6379" to php.ini, with the same HOST on every machine, and '
+				. 'restart PHP. If you cannot edit that file, pass the DSN to RedisLock\Client'
+			: 'The polyfill cannot read php.ini, because this host has disabled get_cfg_var(). Pass the DSN to '
+				. "RedisLock\\Client, as in new RedisLock\\Client('redis://HOST:6379')"));
 	}
 
 	public static function defaultPrefix(): string
 	{
-		self::refuseUnreadable('redislock.prefix');
-		foreach (preg_grep(self::PREFIX, self::unknownNames()) ?: [] as $name) {
+		if (!function_exists('get_cfg_var') && in_array('redislock.prefix', self::namesInFiles(), true)) {
+			throw new ValueError('The polyfill cannot read redislock.prefix from php.ini, because this host has '
+				. 'disabled get_cfg_var(). Pass the value to RedisLock\Client');
+		}
+		foreach (preg_grep('~pref|fix~i', self::unknownNames()) ?: [] as $name) {
 			throw new ValueError("php.ini has the unknown setting $name and names no prefix, so locks would get the "
 				. 'default prefix. Correct that name, or add redislock.prefix = "PREFIX"');
 		}
 		return 'redislock:';
 	}
 
-	private static function refuseUnreadable(string $setting): void
-	{
-		if (!function_exists('get_cfg_var') && in_array($setting, self::namesInFiles(), true)) {
-			throw new ValueError("The polyfill cannot read $setting from php.ini, because this host has disabled "
-				. 'get_cfg_var(). Pass the value to RedisLock\Client');
-		}
-	}
-
 	/** @return list<string> */
 	private static function unknownNames(): array
 	{
-		// The files may be hidden or have changed, so PHP is asked about each name, and about the likeliest mistake.
+		// The files may be hidden or have changed, so PHP is asked about each name.
 		// After a colon in place of "=", the name includes the start of the value, which may hold a password.
 		return self::$unknown ??= preg_replace('~[^\w.-].*~s', '...', array_values(array_filter(
-			['redislock.server', ...self::namesInFiles()],
-			static fn (string $name): bool => preg_match(self::KNOWN, $name) !== 1 && Host::configured($name) !== false,
+			self::namesInFiles(),
+			static fn (string $name): bool => $name !== 'redislock.prefix' && Host::configured($name) !== false,
 		)));
 	}
 

@@ -24,6 +24,7 @@ typedef struct rl_client {
 	const rl_runtime *runtime;
 	const struct rl_topology *topology;   /* what its locks live on, see ../lock/rl_topology.h */
 	rl_endpoint *endpoint;     /* the server, or the first node */
+	bool has_no_server;        /* none is configured, and the endpoint only stands in for one */
 	rl_masters *masters;       /* where the locks are, if that server is in a cluster; NULL: it cannot be */
 	rl_node *nodes;            /* of a quorum; NULL: one server */
 	int node_count;

@@ -11,7 +11,7 @@ require __DIR__ . '/../include/process.inc';
 $defaults = [
 	'redislock.connect_timeout' => '1.0', 'redislock.fence_retention' => '86400', 'redislock.idle_timeout' => '60.0',
 	'redislock.persistent' => '1', 'redislock.prefix' => 'redislock:',
-	'redislock.retry_for' => '10.0', 'redislock.servers' => 'redis://127.0.0.1:6379', 'redislock.timeout' => '1.0',
+	'redislock.retry_for' => '10.0', 'redislock.servers' => '', 'redislock.timeout' => '1.0',
 ];
 $ini = ini_get_all('redislock', false);
 ksort($ini);
@@ -22,7 +22,7 @@ $shown = run_php('phpinfo();')['output'];
 foreach ($defaults as $name => $value) {
 	check(preg_match('/^' . preg_quote($name) . ' => (.*?) => /m', $shown, $match) === 1, "phpinfo() shows $name");
 }
-check(str_contains($shown, 'redis://127.0.0.1:6379'), 'and where the servers are');
+check(str_contains($shown, 'redislock.servers => no value'), 'and that there is no server');
 same(true, version_compare((string) phpversion('redislock'), '0.0.1', '>='), 'the extension has a version');
 done();
 ?>

@@ -23,22 +23,11 @@ $refuses = fn (string $text, string $output, string $what) => check(str_contains
 $shared = 'redis://:s3cret@shared.invalid';
 $named = "redislock.servers = \"$shared\"\n";
 
-$names = ['redislock.server', 'redislock.host', 'RedisLock.servers', 'redis_lock.servers', 'redislok.servers'];
-foreach ($names as $name) {
-	$output = $create("$name = \"$shared\"");
-	$refuses("unknown setting $name and names no server", $output, $name);
-	$refuses('add redislock.servers = "redis://', $output, "$name: the remedy");
-}
 foreach (['redislock.prefx', 'redislock.key_prefix', 'redislock.Prefix'] as $name) {
 	$refuses("unknown setting $name and names no prefix", $create("$named$name = shop:"), $name);
 }
-foreach ([': ', ':', ' '] as $separator) {
-	$output = $create("redislock.servers{$separator}redis://:s3cret-fix@shared.invalid?timeout=1");
-	$refuses('unknown setting redislock.servers... and names no server', $output, "'$separator' in place of =");
-	check(!str_contains($output, 's3cret'), 'the password stays hidden', seen: $output);
-}
-$refuses('unknown setting redislock.host', $create("\xEF\xBB\xBFredislock.host = a\r\n"), 'saved on Windows');
-$refuses('redislock.servers', $create('redislock.servers = "${REDISLOCK_SERVERS}"'), 'a variable that is missing');
+$refuses('unknown setting redislock.prefix... and', $create("{$named}redislock.prefix: a=b"), 'a colon in place of =');
+$refuses('unknown setting redislock.prefx', $create("\xEF\xBB\xBFredislock.prefx = a\r\n"), 'saved on Windows');
 
 $own = 'new RedisLock\Client("redis://own.invalid", "own:")';
 $variables = ['REDISLOCK_SERVERS' => $shared, 'REDISLOCK_PREFIX' => 'shop:'];
@@ -51,9 +40,9 @@ $correct = [
 	'localhost on purpose' => ["redislock.servers = \"redis://127.0.0.1:6379\"\nredislock.future = 1"],
 	'arguments' => ["redislock.server = a\nredislock.prefx = a", $variables, $own],
 	'php.ini quotes the variables' => [$both, $variables],
-	'another spelling' => ['', ['REDISLOCK_SERVERS' => 'redis://localhost/0?timeout=2']],
+	'another spelling' => ['redislock.servers = "redis://127.0.0.1"', ['REDISLOCK_SERVERS' => 'redis://localhost/0?timeout=2']],
 	'another login' => [$named, ['REDISLOCK_SERVERS' => 'redis://admin:other@SHARED.invalid:6379']],
-	"the command of a console's run" => ['', $variables + ['REDISLOCK_CONSOLE' => '1']],
+	"the command of a console's run" => ['redislock.servers = "redis://a.invalid"', $variables + ['REDISLOCK_CONSOLE' => '1']],
 ];
 foreach ($correct as $case => $arguments) {
 	same('created', $create(...$arguments), $case);
@@ -61,16 +50,17 @@ foreach ($correct as $case => $arguments) {
 
 if (on_polyfill()) {
 	putenv('TEST_PHP_EXTRA_ARGS=' . getenv('TEST_PHP_EXTRA_ARGS') . ' -d disable_functions=get_cfg_var');
-	$refuses('has disabled get_cfg_var()', $create($named), 'a shared host');
+	$refuses('has disabled get_cfg_var()', $create('redislock.prefix = shop:'), 'a shared host');
 } else {
 	// The polyfill obeys the variables instead.
 	$servers = 'Add redislock.servers = "${REDISLOCK_SERVERS}" to php.ini';
-	$output = $create('', ['REDISLOCK_SERVERS' => $shared]);
-	$refuses($servers, $output, 'only the variable');
+	$other = 'redislock.servers = "redis://other.invalid"';
+	$output = $create($other, ['REDISLOCK_SERVERS' => $shared]);
+	$refuses($servers, $output, 'another server');
 	check(!str_contains($output, 's3cret'), 'the message has no password');
 	$refuses($servers, $create($named, ['REDISLOCK_SERVERS' => "$shared/1"]), 'another database');
 	$refuses($servers, $create($named, ['REDISLOCK_SERVERS' => 'nonsense://']), 'an invalid variable');
-	$refuses($servers, $create('', [], "\$_ENV['REDISLOCK_SERVERS'] = '$shared'; new RedisLock\Client()"), '.env');
+	$refuses($servers, $create($other, [], "\$_ENV['REDISLOCK_SERVERS'] = '$shared'; new RedisLock\Client()"), '.env');
 	$refuses('Add redislock.prefix = "shop:"', $create($named, $variables), 'another prefix');
 
 	$set = "ini_set('redislock.servers', '$shared'); new RedisLock('a')";
@@ -83,4 +73,4 @@ if (on_polyfill()) {
 unlink($file);
 done();
 --EXPECTREGEX--
-(40|polyfill: 32) checks passed
+(24|polyfill: 16) checks passed

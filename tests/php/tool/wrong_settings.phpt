@@ -11,10 +11,14 @@ require __DIR__ . '/tool.inc';
 $server = RedisServer::start();
 $at = ['REDISLOCK_SERVERS' => $server->dsn(), 'REDISLOCK_PREFIX' => null];
 
-// The invalid options keep these commands from connecting to localhost if the check fails.
-foreach ([['run', '--ttl', 'never', 'job', 'true'], ['ls', '--limit', 'many']] as $words) {
+$commands = [
+	['run', '-q', 'job', 'echo', 'ran'], ['ls'], ['inspect', 'job'], ['watch', 'job'], ['top', '--count', '1'],
+	['release', '--force', '--yes', 'job'], ['bench'],
+];
+foreach ($commands as $words) {
 	$ran = tool($words, ['REDISLOCK_SERVERS' => null], settings: ['redislock.server' => $server->dsn()]);
-	check($ran['status'] === 64 && str_contains($ran['err'], 'setting redislock.server '), $words[0], ran: $ran);
+	$isRefused = $ran['status'] === 78 && $ran['out'] === '' && str_contains($ran['err'], 'Add redislock.servers = "');
+	check($isRefused, "$words[0] without a server", ran: $ran);
 }
 $ran = tool(['run', 'job', 'echo', 'ran'], $at, settings: ['redislock.server' => $server->dsn()]);
 same([0, "ran\n"], [$ran['status'], $ran['out']], 'the misspelled name does not matter if a server is given');

@@ -98,7 +98,7 @@ final class Dsn
 			$list = array_map(self::trim(...), explode(',', $part));
 			array_push($servers, ...array_filter($list, static fn (string $server) => $server !== ''));
 		}
-		// Separators alone are a mistake, and must not mean localhost.
+		// Separators alone are a mistake, and must not select the server of php.ini.
 		return $servers === [] && self::trim($text) !== '' ? [$text] : $servers;
 	}
 

@@ -8,12 +8,14 @@ use Closure;
 use Psr\Log\LoggerInterface;
 use Psr\Log\NullLogger;
 use RedisLock\Client;
+use RedisLock\Common\Console\ClientSettings;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Report;
 use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\ConfigReports;
 use RedisLock\Symfony\Config\Settings;
 use RedisLock\Symfony\Config\Wiring;
+use RedisLock\Symfony\LockStore;
 use RedisLock\Symfony\Messenger\LockedMessage;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Requirements\Attributes;
@@ -30,6 +32,10 @@ use Throwable;
  */
 final class Audit
 {
+	/** The line stands alone, because the console would wrap it. */
+	public const NAME_A_SERVER = "Put this line into .env.local, with the same HOST on every machine:\n"
+		. "REDISLOCK_DSN=redis://HOST:6379\nconfig/packages/redislock.yaml must have dsn: '%env(REDISLOCK_DSN)%'";
+
 	/** A warning from every command would make cron send mail. */
 	private const COMMANDS = ['cache:clear', 'cache:warmup', 'messenger:consume'];
 
@@ -72,6 +78,28 @@ final class Audit
 	public function onWorkerStart(): void
 	{
 		Capabilities::checkVersion();
+		// A handler that takes a lock itself would fail, and without a failure transport, its message would be deleted.
+		if ($this->needsServer() && $this->lacksServer()) {
+			throw new \Error('No Redis server is set for locks, so this worker does not start. ' . self::NAME_A_SERVER);
+		}
+	}
+
+	/** An application without redislock.dsn may have its DSNs in framework.lock, or take no lock at all. */
+	private function needsServer(): bool
+	{
+		return $this->settings->get('dsn') !== null || $this->wiring->usesFences || $this->wiring->usesStore
+			|| $this->wiring->usesSemaphores
+			|| array_intersect($this->wiring->resources->all(), ['redislock', Client::class, LockStore::class]) !== [];
+	}
+
+	private function lacksServer(): bool
+	{
+		try {
+			return (ClientSettings::of(($this->client)())['servers'] ?? null) === '';
+		} catch (Throwable) {
+			// Any other problem of the client is reported when a lock needs it.
+			return false;
+		}
 	}
 
 	/** Only for an application without the middleware, because its container cannot know of stamps and subclasses. */

@@ -48,10 +48,9 @@ final class Findings
 		$hasServers = Dsn::parse(implode(',', (array) $this->dsn))->servers !== [];
 		return $hasServers || Host::configured('redislock.servers') ? [] : [new Finding(
 			'no-address',
-			$this->dsn === null ? 'hint' : 'warning',
-			'redislock.dsn is empty and php.ini sets no server, so locks are stored on the default, localhost',
-			'Set redislock.dsn or its environment variable. Otherwise workers on other machines will not '
-				. 'see these locks. Running workers keep using localhost, so stop them before you start new ones.',
+			'problem',
+			'redislock.dsn is empty and php.ini sets no server, so the bundle refuses every lock',
+			Audit::NAME_A_SERVER,
 		)];
 	}
 }

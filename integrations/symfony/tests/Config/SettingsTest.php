@@ -127,7 +127,6 @@ final class SettingsTest extends TestCase
 			$this->assertStringContainsString($words, $report);
 		}
 
-		// The option keeps the tool away from whatever runs on localhost.
 		putenv('TEST_DSN=');
 		try {
 			$servers = str_replace('redislock+', '', Redis::shared()->dsn);
@@ -136,6 +135,6 @@ final class SettingsTest extends TestCase
 			$report = $failure->getMessage();
 		}
 		$this->assertStringContainsString('redislock.dsn is empty', $report);
-		$this->assertStringContainsString('stop them before you start new ones', $report);
+		$this->assertStringContainsString('REDISLOCK_DSN=redis:', $report);
 	}
 }
