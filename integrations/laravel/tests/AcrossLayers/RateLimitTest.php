@@ -13,8 +13,8 @@ final class RateLimitTest extends ContendedQueueTestCase
 {
 	public function testTwoJobsInTwoSecondsWithOneTryEach(): void
 	{
-		$page = file_get_contents(__DIR__ . '/../../../../docs/laravel/cases.md');
-		$this->assertSame(1, preg_match('/^## Rate limits\n[^`]*```php\n[^`]*?(return [^`]+?;)/m', $page, $recipe));
+		$page = file_get_contents(__DIR__ . '/../../../../docs/laravel/jobs.md');
+		$this->assertSame(1, preg_match('/^## Rate limits\n.*?```php\n[^`]*?(return [^`]+?;)/ms', $page, $recipe));
 		$middleware = eval("use RedisLock\\Laravel\\Fenced; $recipe[1]");
 		// A job gets its permit between these two times, however busy the machine is.
 		[$delivered, $runs] = [0, []];

@@ -3,7 +3,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests\AcrossLayers;
 
-use App\Models\Counter;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use LogicException;
@@ -73,10 +72,10 @@ final class RecipesTest extends DatabaseTestCase
 		Transfer::$beforeWrite = function () use (&$held): void {
 			$held[] = [$this->isHeld('account:1'), $this->isHeld('account:2')];
 		};
-		$transfer = new Transfer(Counter::find(2), Counter::find(1));
-		$this->assertEquals((new Transfer(Counter::find(1), Counter::find(2)))->middleware(), $transfer->middleware());
+		$transfer = new Transfer(2, 1);
+		$this->assertEquals((new Transfer(1, 2))->middleware(), $transfer->middleware());
 		dispatch_sync($transfer);
-		dispatch_sync(new Transfer(Counter::find(1), Counter::find(1)));
+		dispatch_sync(new Transfer(1, 1));
 		$this->assertSame([[true, true], [true, false]], $held);
 		$this->assertSame([1, -1], $this->counts());
 	}
@@ -84,7 +83,7 @@ final class RecipesTest extends DatabaseTestCase
 	public function testATransferGivesTheFirstLockBackIfTheSecondIsHeld(): void
 	{
 		$this->assertTrue(Cache::lock('account:2', 600)->get());
-		dispatch(new Transfer(Counter::find(1), Counter::find(2)));
+		dispatch(new Transfer(1, 2));
 		$this->runNextJob();
 		$this->assertSame([[0, 0], [0]], [$this->counts(), $this->column('SELECT attempts FROM jobs')]);
 		$this->assertFalse($this->isHeld('account:1'));
@@ -97,7 +96,7 @@ final class RecipesTest extends DatabaseTestCase
 			$guard = new FenceGuard($this->database->pdo);
 			Transfer::$beforeWrite = fn () => $guard->claim($name, FenceGuard::MAX_FENCE);
 			try {
-				dispatch_sync(new Transfer(Counter::find(1), Counter::find(2)));
+				dispatch_sync(new Transfer(1, 2));
 				$this->fail("$name did not refuse it");
 			} catch (StaleFenceException $refusal) {
 				$this->assertSame([$name, [0, 0]], [$refusal->resource, $this->counts()]);

@@ -29,7 +29,7 @@ use const RedisLock\Laravel\Tests\Recipes\SETTINGS;
 
 require_once __DIR__ . '/../Recipes/fenced-writes.php';
 
-/** The examples of docs/laravel/cases.md, in jobs that lose their lock. */
+/** The examples of docs/laravel/reference.md, in jobs that lose their lock. */
 final class RejectionRecipesTest extends DatabaseTestCase
 {
 	/** @var list<class-string> what a listener for JobExceptionOccurred has seen */

@@ -27,7 +27,7 @@ use function RedisLock\Laravel\Tests\Recipes\withdraw;
 
 require_once __DIR__ . '/../Recipes/once.php';
 
-/** The once() examples of docs/laravel/jobs.md, docs/laravel/requests.md and docs/laravel/cases.md. */
+/** The once() examples of docs/laravel/jobs.md and docs/laravel/reference.md. */
 final class OnceRecipesTest extends DatabaseTestCase
 {
 	public function testEachStepHappensOnceWhicheverCommitFails(): void

@@ -11,7 +11,7 @@ use Spatie\Multitenancy\Tasks\SwitchTenantDatabaseTask;
 use Spatie\Multitenancy\TenantFinder\DomainTenantFinder;
 
 /** docs/laravel/tenants.md with spatie/laravel-multitenancy, which switches the database and cache.prefix. */
-final class SpatiePageTest extends TenantsPageTestCase
+class SpatiePageTest extends TenantsPageTestCase
 {
 	protected const TENANTS = ['1', '2'];
 

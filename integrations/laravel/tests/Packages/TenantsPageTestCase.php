@@ -39,6 +39,9 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 	/** The package's trait for a central model. */
 	protected const ON_CENTRAL = '';
 
+	/** Whether the locks have the store "locks". Otherwise, they share the default one with the cache and the sessions. */
+	protected const HAS_OWN_STORE = true;
+
 	/** @var list<CounterDatabase> */
 	private array $tenants = [];
 
@@ -179,6 +182,15 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 		$this->assertSame([], preg_grep('/\.(WARNING|ERROR)/', explode("\n", $this->log())));
 	}
 
+	public function testThePagesTestOfABusyLock(): void
+	{
+		$command = [...$this->php(), 'vendor/bin/phpunit', '--no-configuration', '--do-not-cache-result', 'BusyWallet.php'];
+		$test = $this->start($command, ['APP_ENV' => 'testing', 'LOCKS_DRIVER' => 'array']);
+		$this->assertSame(0, $test->wait(), $test->output() . $this->log());
+		$this->assertStringContainsString('OK (1 test', $test->output());
+		$this->assertSame([9900, 10000, 100], $this->rows());
+	}
+
 	/** Returns the page's block that begins with that text. */
 	protected static function block(string $start): string
 	{
@@ -203,7 +215,7 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 		$command = str_replace('->run(', '->' . static::ENTER . '(', self::block('// routes/console.php'));
 		$contents = [
 			'composer.json' => '{"autoload": {"psr-4": {"App\\\\": "app/"}}}',
-			'.env' => self::block('# .env') . 'DB_CONNECTION=' . self::CENTRAL,
+			'.env' => (static::HAS_OWN_STORE ? self::block('# .env') : '') . 'DB_CONNECTION=' . self::CENTRAL,
 			'config/redislock.php' => '<?php return [' . self::block('// config/redislock.php')
 				. "'store' => env('REDISLOCK_STORE'), 'fenced' => ['lease' => (int) env('TEST_LEASE', 600)]];",
 			'config/cache.php' => "<?php return ['stores' => [" . self::block('// config/cache.php') . ']];',
@@ -216,6 +228,7 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 			'app/Seats.php' => self::block('// app/Seats.php'),
 			'routes.php' => '<?php Route::middleware(' . static::MIDDLEWARE . '::class)->group(function () {'
 				. self::block('// routes/tenant.php') . "require __DIR__ . '/seats.php'; });",
+			'busy-test.php' => '<?php ' . str_replace('->run(', '->' . static::ENTER . '(', self::block('// in a test')),
 			'console.php' => "<?php $command \$enter = '" . static::ENTER . "'; require __DIR__ . '/jobs.php';",
 		];
 		foreach ($contents as $path => $text) {

@@ -33,13 +33,13 @@ final class Transfer implements ShouldQueue
 
 	public int $tries = 5;
 
-	public function __construct(public Counter $from, public Counter $to)
+	public function __construct(public int $fromId, public int $toId)
 	{
 	}
 
 	public function middleware(): array
 	{
-		return collect([$this->from->id, $this->to->id])
+		return collect([$this->fromId, $this->toId])
 			->unique()
 			->sort()
 			->map(fn ($id) => Fenced::writes("account:$id"))
@@ -51,8 +51,8 @@ final class Transfer implements ShouldQueue
 	{
 		self::$beforeWrite?->__invoke();
 		DB::transaction(function (): void {
-			$this->from->decrement('n');
-			$this->to->increment('n');
+			Counter::findOrFail($this->fromId)->decrement('n');
+			Counter::findOrFail($this->toId)->increment('n');
 		});
 	}
 }
