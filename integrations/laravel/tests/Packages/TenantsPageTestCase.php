@@ -13,8 +13,8 @@ use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Pdo\Tests\Faults\CounterDatabase;
 
 /**
- * Runs the application of docs/laravel/tenants.md, with the code of that page, in real web servers and workers. Its sessions,
- * cache and queue are in Redis. Each of its two tenants has a wallet 7, and they share workshop 1.
+ * Runs the application of docs/laravel/tenants.md, with the code of that page, in real web servers and workers.
+ * Its sessions, cache and queue are in Redis. Each of its two tenants has a wallet 7, and they share workshop 1.
  */
 abstract class TenantsPageTestCase extends DatabaseTestCase
 {

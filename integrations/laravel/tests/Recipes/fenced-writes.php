@@ -2,8 +2,8 @@
 
 declare(strict_types=1);
 
-// The Laravel code of docs/reference/fenced-writes.md and docs/laravel/cases.md. Both pages are compared with this file, and
-// RejectionRecipesTest runs it.
+// The Laravel code of docs/reference/fenced-writes.md and docs/laravel/reference.md. Both pages are compared with this
+// file, and RejectionRecipesTest runs it.
 
 namespace RedisLock\Laravel\Tests\Recipes;
 

@@ -1,6 +1,6 @@
 <?php
 
-// What the reader of docs/laravel/tenants.md already has. TenantsPageTestCase writes the page's blocks beside this file.
+// What the reader of docs/laravel/tenants.md already has. TenantsPageTestCase writes the page's blocks beside it.
 
 declare(strict_types=1);
 
