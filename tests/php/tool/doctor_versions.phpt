@@ -17,7 +17,7 @@ $expect = function (array $ran, string $versions, bool $differ, string $case): v
 };
 $install = fn (array $packages) => file_put_contents(
 	"$server->dir/vendor/composer/installed.json",
-	json_encode(['packages' => [['name' => 'psr/log', 'version' => '3.0.0'], ...$packages]]),
+	json_encode(['packages' => [['name' => 'psr/log', 'version' => '4.0.0'], ...$packages]]),
 );
 $own = "extension $version, CLI $version";
 mkdir("$server->dir/vendor/composer", recursive: true);
@@ -33,14 +33,14 @@ foreach ($packages as $package => $differ) {
 $install([['name' => 'redislock/pdo', 'version' => $version]]);
 $program = copy_tool("$server->dir/vendor/redislock/cli");
 $class = dirname($program, 2) . '/tool/Application.php';
-file_put_contents($class, str_replace("'$version'", "'2.99.0'", file_get_contents($class)));
+file_put_contents($class, str_replace("'$version'", "'3.99.0'", file_get_contents($class)));
 putenv("REDISLOCK_TOOL=$program");
-$expect($doctor('/'), "extension $version, CLI 2.99.0, redislock/pdo $version", true, 'a newer CLI, from elsewhere');
+$expect($doctor('/'), "extension $version, CLI 3.99.0, redislock/pdo $version", true, 'a newer CLI, from elsewhere');
 
 mkdir("$server->dir/other/vendor/composer", recursive: true);
 $other = ['packages' => [['name' => 'redislock/pdo', 'version' => '1.0.0']]];
 file_put_contents("$server->dir/other/vendor/composer/installed.json", json_encode($other));
-$versions = "extension $version, CLI 2.99.0, redislock/pdo $version";
+$versions = "extension $version, CLI 3.99.0, redislock/pdo $version";
 $expect($doctor("$server->dir/other"), $versions, true, 'from another application');
 mkdir("$server->dir/vendor/bin");
 file_put_contents("$server->dir/vendor/bin/redislock", '<?php include ' . var_export($program, true) . ';');
@@ -48,11 +48,11 @@ putenv("REDISLOCK_TOOL=$server->dir/vendor/bin/redislock");
 $expect($doctor('/'), $versions, true, 'through vendor/bin');
 
 // The CLI does not run on another major version of the extension.
-file_put_contents($class, str_replace("'2.99.0'", "'3.0.0'", file_get_contents($class)));
+file_put_contents($class, str_replace("'3.99.0'", "'4.0.0'", file_get_contents($class)));
 $environment = ['REDISLOCK_SERVERS' => $server->dsn()];
 $ran = tool(['run', 'job', 'echo', 'started'], $environment);
 same([78, '', 1], [$ran['status'], $ran['out'], substr_count($ran['err'], "\n")], 'one error, and no command');
-check(preg_match("/needs version 3\.x of .* has loaded $version/", $ran['err']) === 1, 'both versions', ran: $ran);
+check(preg_match("/needs version 4\.x of .* has loaded $version/", $ran['err']) === 1, 'both versions', ran: $ran);
 same(78, tool(['ls'], $environment)['status'], 'ls');
 same(0, tool(['--help'], $environment)['status'], 'the help');
 done();

@@ -15,8 +15,7 @@ use RedisLock\Polyfill\Version;
  */
 final class Capabilities
 {
-	/** Before this version, a forced release left no trace, so a job would take it for lost data and go on. */
-	private const OLDEST_VERSION = '2.1';
+	private const MAJOR_VERSION = 3;
 
 	/** Whether the extension or the polyfill is installed. Code that takes no lock must work without either. */
 	public static function hasLocks(): bool
@@ -33,16 +32,14 @@ final class Capabilities
 	{
 		$extension = phpversion('redislock');
 		$version = $extension ?: (class_exists(Version::class) ? Version::NUMBER : '1.x');
-		$fits = (int) $version === (int) self::OLDEST_VERSION && version_compare($version, self::OLDEST_VERSION, '>=');
-		if ($fits || !self::hasLocks()) {
+		if ((int) $version === self::MAJOR_VERSION || !self::hasLocks()) {
 			return;
 		}
 		throw new Error(sprintf(
-			'The Composer packages of redislock %d need its %s in the same major version, at least %s, but this PHP '
-				. '(%s) has %s. %s, and restart PHP-FPM and the workers.',
-			(int) self::OLDEST_VERSION,
+			'The Composer packages of redislock %d need its %s in the same major version, but this PHP (%s) has %s. '
+				. '%s, and restart PHP-FPM and the workers.',
+			self::MAJOR_VERSION,
 			$extension === false ? 'polyfill' : 'extension',
-			self::OLDEST_VERSION,
 			PHP_SAPI,
 			$version,
 			$extension === false ? "Run composer update 'redislock/*'" : 'Install the matching extension',
