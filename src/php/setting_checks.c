@@ -1,5 +1,6 @@
 #include "setting_checks.h"
 
+#include "prefix_variable.h"
 #include "settings.h"
 
 #include "ext/standard/basic_functions.h"
@@ -161,17 +162,39 @@ static bool names_same_servers(zend_string *text, const php_redislock_servers *l
 	return same;
 }
 
-bool php_redislock_require_server(const rl_client *client)
+/* A framework's console lists the variables that it has filled from the application's settings. */
+static bool is_from_console(const char *name)
 {
-	if (client->has_no_server) {
-		/* It names no path, because a page may show it to a visitor. */
-		zend_throw_error(redislock_ce_error,
-			"No Redis server is set for locks. Add redislock.servers = \"redis://HOST:6379\" to the ini file that "
-			"loads the extension, with the same HOST on every machine, and restart PHP. The extension does not read "
-			"the environment variable REDISLOCK_SERVERS. \"redislock doctor\" names that file, and looks for a "
-			"mistake in it");
+	zend_string *console = read_variable("REDISLOCK_CONSOLE");
+	bool is_listed_there;
+
+	if (console == NULL) {
+		return false;
 	}
-	return !client->has_no_server;
+	is_listed_there = strstr(ZSTR_VAL(console), name) != NULL;
+	zend_string_release(console);
+	return is_listed_there;
+}
+
+const char *php_redislock_prefix_refusal(void)
+{
+	zend_string *variable = read_variable("REDISLOCK_PREFIX");
+	const char *refusal;
+
+	if (variable == NULL) {
+		return NULL;
+	}
+	refusal = php_redislock_prefix_variable_refusal(ZSTR_VAL(variable));
+	zend_string_release(variable);
+	return refusal != NULL && is_from_console("REDISLOCK_PREFIX") ? NULL : refusal;
+}
+
+bool php_redislock_require_usable(const rl_client *client)
+{
+	if (client->refusal != NULL) {
+		zend_throw_error(redislock_ce_error, "%s", client->refusal);
+	}
+	return client->refusal == NULL;
 }
 
 bool php_redislock_check_servers_setting(const php_redislock_servers *list)

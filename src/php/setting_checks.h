@@ -15,10 +15,19 @@ void php_redislock_find_misspelled_settings(void);
 bool php_redislock_check_servers_setting(const php_redislock_servers *list);
 bool php_redislock_check_prefix_setting(void);
 
+/* It names no path, because a page may show it to a visitor. */
+#define PHP_REDISLOCK_NO_SERVER                                                                                        \
+	"No Redis server is set for locks. Add redislock.servers = \"redis://HOST:6379\" to the ini file that loads the "  \
+	"extension, with the same HOST on every machine, and restart PHP. The extension does not read the environment "    \
+	"variable REDISLOCK_SERVERS. \"redislock doctor\" names that file, and looks for a mistake in it"
+
+/* Why REDISLOCK_PREFIX keeps a client without a prefix argument from locking. Returns a constant, or NULL. */
+const char *php_redislock_prefix_refusal(void);
+
 /*
  * Call this before a client asks Redis anything. False: a RedisLockError was thrown. That is no Exception, so a program
  * that goes on without its lock during an outage does not take it for one.
  */
-bool php_redislock_require_server(const rl_client *client);
+bool php_redislock_require_usable(const rl_client *client);
 
 #endif

@@ -129,9 +129,19 @@ final class Context
 		return $this->givenServers() !== null || ini_get('redislock.servers') !== '';
 	}
 
-	/** Lets the extension throw if the default prefix would be used, although php.ini has a misspelled name. */
+	/** Why the prefix from the environment must not be used, or null. */
+	public function prefixRefusal(): ?string
+	{
+		return $this->arguments->value('prefix') === null ? Internal::prefixRefusal() : null;
+	}
+
+	/** Throws if the prefix may differ from that of other machines. The extension looks for a misspelled setting. */
 	public function checkSettings(): void
 	{
+		$refusal = $this->prefixRefusal();
+		if ($refusal !== null) {
+			throw new Stop(lcfirst($refusal) . '. You can also pass it with --prefix', ExitCode::CONFIG);
+		}
 		new Client($this->hasServer() ? $this->dsns() : null, $this->givenPrefix);
 	}
 

@@ -9,10 +9,15 @@ final class MissingServer
 {
 	public static function remedy(): string
 	{
-		// As the extension does, prefer its own file, which on Debian is a link that all SAPIs share.
+		return self::line() . ' In a crontab, you can instead add the line REDISLOCK_SERVERS=redis://HOST:6379 above '
+			. 'the job.';
+	}
+
+	public static function line(): string
+	{
+		// Prefer the extension's own file, which on Debian is a link that the CLI and PHP-FPM share.
 		$own = preg_grep('~redislock\.ini$~', explode(",\n", trim((string) php_ini_scanned_files()))) ?: [];
 		$file = ($own === [] ? php_ini_loaded_file() : realpath(reset($own))) ?: 'php.ini';
-		return "Add redislock.servers = \"redis://HOST:6379\" to $file, with the same HOST on every machine. In a "
-			. 'crontab, you can instead add the line REDISLOCK_SERVERS=redis://HOST:6379 above the job.';
+		return "Add redislock.servers = \"redis://HOST:6379\" to $file, with the same HOST on every machine.";
 	}
 }

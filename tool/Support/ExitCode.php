@@ -21,7 +21,7 @@ final class ExitCode
 	public const UNCERTAIN = 75;
 	/** Redis refused for want of rights, or of a log-in. */
 	public const RIGHTS = 77;
-	/** No server is set, the extension is missing, or PHP lacks something. */
+	/** A setting forbids locking, the extension is missing, or PHP lacks something. */
 	public const CONFIG = 78;
 	/** `run`: the lease was lost while the command ran. */
 	public const LOST = 79;
@@ -36,8 +36,8 @@ final class ExitCode
 			self::OS => 'an operating system call failed, such as starting a process or writing the output',
 			self::UNCERTAIN => 'a command was sent to Redis, but it is not known whether it took effect',
 			self::RIGHTS => 'Redis rejected the credentials, or the user lacks a permission',
-			self::CONFIG => 'no server is set, the redislock extension is missing or has another major version, or a '
-				. 'required PHP feature is missing',
+			self::CONFIG => 'no server is set, REDISLOCK_PREFIX is refused, the redislock extension is missing or has '
+				. 'another major version, or a required PHP feature is missing',
 		];
 	}
 }

@@ -27,12 +27,17 @@ final class Internal
 	{
 		$place = Place::of($client);
 		return [
-			'servers' => $place->server->isMissing ? [] : [explode('://', $place->server->dsn->display, 2)[1]],
+			'servers' => $place->hasServer ? [explode('://', $place->server->dsn->display, 2)[1]] : [],
 			'prefix' => $place->prefix,
 			'connect_timeout' => $place->server->connectTimeout,
 			'timeout' => $place->server->timeout,
 			'retry_for' => $place->retryFor,
 			'persistent' => false,
 		];
+	}
+
+	public static function refusal(Client $client): ?string
+	{
+		return Place::of($client)->server->refusal;
 	}
 }

@@ -4,26 +4,53 @@ declare(strict_types=1);
 
 namespace RedisLock\Polyfill;
 
-use RedisLock\RedisLockError;
 use ValueError;
 
 /**
- * Refuses a missing server, and the default prefix if there is a sign that the user meant another.
+ * Finds the settings with which this machine would not exclude the others, as the extension does.
  *
  * @internal
  */
 final class SettingChecks
 {
+	/** What some readers of a .env file remove from a value. */
+	private const ENV_SYNTAX = [
+		'~[\r\n]~' => 'has a carriage return or a line break, as from a file that was saved on Windows',
+		'~^["\']~' => 'begins with a quote',
+		'~[ \t]#|^#[ \t]~' => 'has a # comment',
+		'~^[ \t]|[ \t]$~' => 'begins or ends with a blank',
+		'~\$\{~' => 'has a ${...} that was not expanded',
+	];
+
 	/** @var ?list<string> */
 	private static ?array $unknown = null;
 
-	public static function refuseMissingServer(): never
+	public static function missingServer(): string
 	{
-		throw new RedisLockError('No Redis server is set for locks. ' . (function_exists('get_cfg_var')
+		return 'No Redis server is set for locks. ' . (function_exists('get_cfg_var')
 			? 'Add redislock.servers = "redis://HOST:6379" to php.ini, with the same HOST on every machine, and '
 				. 'restart PHP. If you cannot edit that file, pass the DSN to RedisLock\Client'
 			: 'The polyfill cannot read php.ini, because this host has disabled get_cfg_var(). Pass the DSN to '
-				. "RedisLock\\Client, as in new RedisLock\\Client('redis://HOST:6379')"));
+				. "RedisLock\\Client, as in new RedisLock\\Client('redis://HOST:6379')");
+	}
+
+	/** Why REDISLOCK_PREFIX keeps a client without a prefix argument from locking, or null. */
+	public static function prefixRefusal(): ?string
+	{
+		// A framework's console lists the variables that it has filled from the application's settings.
+		if (str_contains(self::variable('REDISLOCK_CONSOLE') ?? '', 'REDISLOCK_PREFIX')) {
+			return null;
+		}
+		$value = self::variable('REDISLOCK_PREFIX') ?? '';
+		foreach (self::ENV_SYNTAX as $pattern => $cause) {
+			if (preg_match($pattern, $value) !== 0) {
+				return "The environment variable REDISLOCK_PREFIX $cause. Some readers of a .env file keep that and "
+					. 'others do not, so two machines could hold the same lock. Correct the variable. If every '
+					. 'machine already uses exactly this prefix, keep its keys instead: write it into php.ini as '
+					. 'redislock.prefix, and unset the variable';
+			}
+		}
+		return null;
 	}
 
 	public static function defaultPrefix(): string
@@ -37,6 +64,11 @@ final class SettingChecks
 				. 'default prefix. Correct that name, or add redislock.prefix = "PREFIX"');
 		}
 		return 'redislock:';
+	}
+
+	private static function variable(string $name): ?string
+	{
+		return array_values(array_filter(Host::variables($name), is_string(...)))[0] ?? null;
 	}
 
 	/** @return list<string> */

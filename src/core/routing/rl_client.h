@@ -25,6 +25,7 @@ typedef struct rl_client {
 	const struct rl_topology *topology;   /* what its locks live on, see ../lock/rl_topology.h */
 	rl_endpoint *endpoint;     /* the server, or the first node */
 	bool has_no_server;        /* none is configured, and the endpoint only stands in for one */
+	const char *refusal;       /* a constant message, if its settings forbid every call to Redis; else NULL */
 	rl_masters *masters;       /* where the locks are, if that server is in a cluster; NULL: it cannot be */
 	rl_node *nodes;            /* of a quorum; NULL: one server */
 	int node_count;

@@ -140,7 +140,8 @@ final class ToolProcess
 		// prefix.
 		$variables = [];
 		// The command of `run` inherits the variables. This tells its extension that they need not agree with php.ini.
-		$environment += ['REDISLOCK_CONSOLE' => '1'];
+		// It lists them, because a prefix from the application's settings may have characters that a variable may not.
+		$environment += ['REDISLOCK_CONSOLE' => implode(',', array_keys($environment))];
 		foreach ($environment + getenv() as $name => $value) {
 			$variables[] = "$name=$value";
 		}

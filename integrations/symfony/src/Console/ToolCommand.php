@@ -61,18 +61,12 @@ final class ToolCommand extends Command
 			$output->writeln("<error>{$problem->getMessage()}</error>");
 			return $problem->getCode();
 		}
-		$dsn = Dsn::parse(implode(',', (array) $this->dsn));
-		$dsn = $dsn->servers === [] ? null : $dsn;
-		// Also what php.ini says: without this variable the tool would send its user here.
-		$environment = array_filter([
-			'REDISLOCK_SERVERS' => $dsn === null ? (ini_get('redislock.servers') ?: null) : implode(',', $dsn->servers),
-			'REDISLOCK_PREFIX' => $this->prefix ?? $dsn?->prefix(),
-		], is_string(...));
 		/** @var list<string> $words */
 		$words = $_SERVER['argv'];
 		$words = array_slice($words, (int) array_search('redislock', $words, true) + 1);
 		// The job of `run` may have any name, and must not get a timeout that was chosen for web requests.
 		$command = DoctorInput::command($words);
+		$environment = $this->environment($command === 'doctor');
 		if (DoctorInput::runsOnApplicationLocks($words)) {
 			$this->audit?->beforeRun();
 		}
@@ -89,5 +83,22 @@ final class ToolCommand extends Command
 		}
 		ToolProcess::exitIfReleaseIsGone($input, $status);
 		return $status;
+	}
+
+	/** @return array<string, string> the variables that give the CLI the application's server and prefix */
+	private function environment(bool $forDoctor): array
+	{
+		$dsn = Dsn::parse(implode(',', (array) $this->dsn));
+		$prefix = $this->prefix ?? ($dsn->servers === [] ? null : $dsn->prefix());
+		// Also what php.ini says: without this variable the tool would send its user here.
+		$servers = implode(',', $dsn->servers) ?: ini_get('redislock.servers') ?: null;
+		// doctor can still check the server of framework.lock. For `run`, a guess could take another lock.
+		$own = $servers === null && $forDoctor ? $this->audit?->servers->ownDsns()[0] ?? null : null;
+		if ($own !== null) {
+			$dsn = Dsn::parse($own);
+			$servers = implode(',', $dsn->servers);
+			$prefix = $dsn->prefix();
+		}
+		return array_filter(['REDISLOCK_SERVERS' => $servers, 'REDISLOCK_PREFIX' => $prefix], is_string(...));
 	}
 }

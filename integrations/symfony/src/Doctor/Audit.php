@@ -8,14 +8,12 @@ use Closure;
 use Psr\Log\LoggerInterface;
 use Psr\Log\NullLogger;
 use RedisLock\Client;
-use RedisLock\Common\Console\ClientSettings;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Report;
 use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\ConfigReports;
 use RedisLock\Symfony\Config\Settings;
 use RedisLock\Symfony\Config\Wiring;
-use RedisLock\Symfony\LockStore;
 use RedisLock\Symfony\Messenger\LockedMessage;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Requirements\Attributes;
@@ -32,13 +30,10 @@ use Throwable;
  */
 final class Audit
 {
-	/** The line stands alone, because the console would wrap it. */
-	public const NAME_A_SERVER = "Put this line into .env.local, with the same HOST on every machine:\n"
-		. "REDISLOCK_DSN=redis://HOST:6379\nconfig/packages/redislock.yaml must have dsn: '%env(REDISLOCK_DSN)%'";
-
 	/** A warning from every command would make cron send mail. */
 	private const COMMANDS = ['cache:clear', 'cache:warmup', 'messenger:consume'];
 
+	public readonly ServerCheck $servers;
 	private readonly ConfigReports $config;
 	private bool $hasCheckedClient = false;
 
@@ -54,6 +49,7 @@ final class Audit
 		private readonly LoggerInterface $logger,
 	) {
 		$this->config = new ConfigReports($settings, $wiring);
+		$this->servers = new ServerCheck($settings, $wiring, $client);
 	}
 
 	/** The factory behind the proxy. Monolog only chooses the channel for a logger that is an argument. */
@@ -74,32 +70,11 @@ final class Audit
 		}
 	}
 
-	/** A worker on another major version of the extension must not start, or it would fetch every message in vain. */
+	/** A worker that cannot lock must not start, or it would fetch every message in vain. */
 	public function onWorkerStart(): void
 	{
 		Capabilities::checkVersion();
-		// A handler that takes a lock itself would fail, and without a failure transport, its message would be deleted.
-		if ($this->needsServer() && $this->lacksServer()) {
-			throw new \Error('No Redis server is set for locks, so this worker does not start. ' . self::NAME_A_SERVER);
-		}
-	}
-
-	/** An application without redislock.dsn may have its DSNs in framework.lock, or take no lock at all. */
-	private function needsServer(): bool
-	{
-		return $this->settings->get('dsn') !== null || $this->wiring->usesFences || $this->wiring->usesStore
-			|| $this->wiring->usesSemaphores
-			|| array_intersect($this->wiring->resources->all(), ['redislock', Client::class, LockStore::class]) !== [];
-	}
-
-	private function lacksServer(): bool
-	{
-		try {
-			return (ClientSettings::of(($this->client)())['servers'] ?? null) === '';
-		} catch (Throwable) {
-			// Any other problem of the client is reported when a lock needs it.
-			return false;
-		}
+		$this->servers->refuseWorker();
 	}
 
 	/** Only for an application without the middleware, because its container cannot know of stamps and subclasses. */

@@ -5,10 +5,15 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Config;
 
 use PHPUnit\Framework\TestCase;
+use RedisLock\Client;
 use RedisLock\RedisLockError;
+use RedisLock\Symfony\Config\Settings;
+use RedisLock\Symfony\Config\Wiring;
+use RedisLock\Symfony\Doctor\ServerCheck;
 use RedisLock\Symfony\Tests\App\Message\DirectJob;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RuntimeException;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
 /** A machine has lost its DSN, and php.ini names no server. */
@@ -16,20 +21,31 @@ final class NoServerTest extends TestCase
 {
 	private App $app;
 
-	protected function setUp(): void
+	private function start(?string $dsn = '%env(TEST_DSN)%', string $lock = 'redislock'): void
 	{
 		putenv('TEST_DSN=');
-		$this->app = new App(Redis::shared(), ['redislock' => ['dsn' => '%env(TEST_DSN)%']]);
+		$this->app = new App(Redis::shared(), ['redislock' => ['dsn' => $dsn], 'lock' => $lock]);
+	}
+
+	private function doctor(): string
+	{
+		try {
+			return $this->app->console('redislock', 'doctor');
+		} catch (RuntimeException $failure) {
+			return $failure->getMessage();
+		}
 	}
 
 	protected function tearDown(): void
 	{
 		$this->app->stop();
 		putenv('TEST_DSN');
+		putenv('REDISLOCK_PREFIX');
 	}
 
 	public function testTheApplicationIsBuiltAndOnlyALockIsRefused(): void
 	{
+		$this->start();
 		$this->assertStringContainsString('[OK]', $this->app->console('lint:container'));
 		$this->assertStringContainsString('[OK]', $this->app->console('cache:warmup'));
 		$lock = $this->app->wired->locks->createLock('a');
@@ -40,6 +56,7 @@ final class NoServerTest extends TestCase
 
 	public function testAMessageStaysInItsQueue(): void
 	{
+		$this->start();
 		$this->app->dispatch(new DirectJob('a', 'A'), [new TransportNamesStamp('async')]);
 		$worker = $this->app->worker();
 		$this->assertNotSame(0, $worker->wait());
@@ -49,5 +66,37 @@ final class NoServerTest extends TestCase
 		putenv('TEST_DSN=' . Redis::shared()->dsn);
 		$this->app->console('messenger:consume', 'async', '--limit=1');
 		$this->assertSame(['begin', 'end'], $this->app->record('A'));
+	}
+
+	public function testAWorkerDoesNotStartWithARefusedPrefix(): void
+	{
+		$this->start(Redis::shared()->dsn);
+		$this->app->dispatch(new DirectJob('a', 'A'), [new TransportNamesStamp('async')]);
+		putenv('REDISLOCK_PREFIX="shop:"');
+		$worker = $this->app->worker();
+		$this->assertNotSame(0, $worker->wait());
+		$this->assertStringContainsString('REDISLOCK_PREFIX begins with a quote', $worker->output());
+		$this->assertSame([1, []], [$this->app->queued(), $this->app->record('A')]);
+		$this->assertStringContainsString('problem  prefix-variable', $this->doctor());
+	}
+
+	public function testDoctorNamesTheMissingDsn(): void
+	{
+		$this->start();
+		$report = $this->doctor();
+		$this->assertStringContainsString('problem  no-address  redislock.dsn is empty', $report);
+		$this->assertStringContainsString('1 problem,', $report);
+	}
+
+	public function testDoctorChecksTheServerOfAResourceWithItsOwnDsn(): void
+	{
+		$this->start(null, Redis::shared()->dsn);
+		$this->assertMatchesRegularExpression('/^checked +\S+/m', $this->doctor());
+
+		// This application also asks for the bundle's own store, so the rest is about one that does not.
+		$wiring = new Wiring(new Settings([Redis::shared()->dsn]), false, false, false, true, [], false, false);
+		$check = new ServerCheck(new Settings([]), $wiring, static fn (): Client => new Client());
+		$check->refuseWorker();
+		$this->assertSame([], $check->findings());
 	}
 }

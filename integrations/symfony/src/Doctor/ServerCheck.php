@@ -1,0 +1,98 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Doctor;
+
+use Closure;
+use RedisLock\Client;
+use RedisLock\Internal;
+use RedisLock\Pdo\Console\Finding;
+use RedisLock\Symfony\Config\ClientFactory;
+use RedisLock\Symfony\Config\Dsn;
+use RedisLock\Symfony\Config\Settings;
+use RedisLock\Symfony\Config\Wiring;
+use RedisLock\Symfony\LockStore;
+use Throwable;
+
+/**
+ * Asks the clients that the application uses whether they would refuse every lock. It connects to no server.
+ *
+ * @internal
+ */
+final class ServerCheck
+{
+	/** The line stands alone, because the console would wrap it. */
+	private const NAME_A_SERVER = "Put this line into .env.local, with the same HOST on every machine:\n"
+		. "REDISLOCK_DSN=redis://HOST:6379\nconfig/packages/redislock.yaml must have dsn: '%env(REDISLOCK_DSN)%'";
+
+	/** @param Closure(): object $client the bundle's client, or the one with which the application replaces it */
+	public function __construct(
+		private readonly Settings $settings,
+		private readonly Wiring $wiring,
+		private readonly Closure $client,
+	) {
+	}
+
+	/** Each handler that takes a lock would fail, and without a failure transport, its message would be deleted. */
+	public function refuseWorker(): void
+	{
+		$client = $this->refusingClient($this->usesClient());
+		if ($client !== null) {
+			throw new \Error(self::hasServer($client)
+				? 'This worker does not start. ' . Internal::refusal($client)
+				: 'No Redis server is set for locks, so this worker does not start. ' . self::NAME_A_SERVER);
+		}
+	}
+
+	/** @return list<Finding> the CLI reports a refused prefix itself */
+	public function findings(): array
+	{
+		$client = $this->refusingClient($this->usesClient() || $this->settings->get('session.enabled'));
+		return $client === null || self::hasServer($client) ? [] : [new Finding(
+			'no-address',
+			'problem',
+			'redislock.dsn is empty and php.ini sets no server, so the bundle refuses every lock',
+			self::NAME_A_SERVER,
+		)];
+	}
+
+	/** @return list<string> the DSNs of those resources of framework.lock that name their server themselves */
+	public function ownDsns(): array
+	{
+		return array_values(array_filter(array_map(strval(...), $this->wiring->resources->all()), Dsn::isOurs(...)));
+	}
+
+	/** An application without redislock.dsn may have its DSNs in framework.lock, or take no lock at all. */
+	private function usesClient(): bool
+	{
+		return $this->settings->get('dsn') !== null || $this->wiring->usesFences || $this->wiring->usesStore
+			|| $this->wiring->usesSemaphores
+			|| array_intersect($this->wiring->resources->all(), ['redislock', Client::class, LockStore::class]) !== [];
+	}
+
+	private function refusingClient(bool $usesClient): ?Client
+	{
+		$factories = $usesClient ? [$this->client] : [];
+		foreach ($this->ownDsns() as $dsn) {
+			$factories[] = static fn (): object => ClientFactory::create($dsn);
+		}
+		foreach ($factories as $factory) {
+			try {
+				$client = $factory();
+			} catch (Throwable) {
+				// Any other problem of the client is reported when a lock needs it.
+				continue;
+			}
+			if ($client instanceof Client && Internal::refusal($client) !== null) {
+				return $client;
+			}
+		}
+		return null;
+	}
+
+	private static function hasServer(Client $client): bool
+	{
+		return Internal::settings($client)['servers'] !== [];
+	}
+}
