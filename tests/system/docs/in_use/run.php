@@ -33,12 +33,19 @@ $scenes = [
 // A checklist that names a setting, instead of linking to its procedure, must be safe to follow by itself.
 foreach (glob("$docs/{operations/README,*/production}.md", GLOB_BRACE) as $checklist) {
 	$page = substr($checklist, strlen("$docs/"));
-	$section = new Section($docs, $page, '1. Prepare Redis');
-	foreach (['persistence' => 'appendonly', 'eviction' => 'maxmemory-policy'] as $scene => $setting) {
-		if (str_contains($section->text, $setting)) {
-			$scenes[] = [$scene, $page, '1. Prepare Redis'];
+	preg_match_all('/^#+ (.*)/m', preg_replace('/^```.*?^```/ms', '', file_get_contents($checklist)), $headings);
+	foreach ($headings[1] as $heading) {
+		$section = new Section($docs, $page, $heading);
+		foreach (['persistence' => 'appendonly', 'eviction' => 'maxmemory-policy'] as $scene => $setting) {
+			if (str_contains($section->text, $setting)) {
+				$scenes[] = [$scene, $page, $heading];
+			}
 		}
 	}
+}
+$preparation = new Section($docs, 'operations/README.md', '1. Prepare Redis');
+foreach (isset($argv[2]) ? [] : ['persistence', 'eviction'] as $procedure) {
+	check(str_contains($preparation->text, "(redis-setup.md#$procedure)"), "the checklist leads to $procedure");
 }
 
 foreach ($scenes as [$scene, $page, $heading]) {
