@@ -32,7 +32,7 @@ run_docs() {
 	for database in sqlite ${TEST_LONG:+pgsql mysql}; do
 		case $database in
 			pgsql) options+=(-d extension=pdo_pgsql) ;;
-			mysql) options+=(-d extension=mysqlnd -d extension=pdo_mysql) ;;
+			mysql) options+=(-d extension=mysqlnd -d extension=pdo_mysql -d extension=mysqli) ;;
 		esac
 		program "docs: races on $database" "$root/integrations/pdo/with-database" "$database" -- \
 			"$(php_binary)" "${options[@]}" -d "redislock.servers=unix://$TEST_REDIS_SOCKET" \

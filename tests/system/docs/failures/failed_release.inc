@@ -1,6 +1,6 @@
 <?php
 
-/* The release of "Acquiring and releasing by hand" in docs/extension/README.md does not turn finished work into a failure. */
+/* "Releasing a lock" in docs/extension/README.md does not turn finished work into a failure. */
 
 declare(strict_types=1);
 

@@ -1,6 +1,6 @@
 <?php
 
-/* The worker of docs/extension/long-jobs.md continues after a job that fails, but not after an interruption. */
+/* The worker of docs/extension/workers.md continues after a job that fails, but not after an interruption. */
 
 declare(strict_types=1);
 

@@ -1,6 +1,6 @@
 <?php
 
-/* The reader's jobs, for the example in docs/extension/long-jobs.md. */
+/* The reader's jobs, for the example in docs/extension/workers.md. */
 
 declare(strict_types=1);
 

@@ -10,7 +10,7 @@ $trial = new Trial();
 $holder = $trial->client->lock('report', 3600.0);
 $holder->acquire();
 $trial->start(without_waits(BLOCK));
-$trial->expect('Another worker holds the lock. Try again later.', 'a busy lock');
+$trial->expect('The lock was busy, so the work did not start.', 'a busy lock');
 $holder->release();
 
 $trial->start(BLOCK);
@@ -22,4 +22,4 @@ $trial->duringWork($trial->server->kill(...));
 $trial->expect("report built\n", 'an outage that begins during the work');
 
 $trial->start(BLOCK);
-$trial->expect('Redis failed, and the work did not start.', 'an outage before the work');
+$trial->expect('Redis has failed, so the work did not start.', 'an outage before the work');

@@ -1,6 +1,6 @@
 <?php
 
-/* The page of docs/recipes/web-requests.md builds its report exactly once, whenever Redis fails. */
+/* The page of docs/extension/README.md builds its report exactly once, whenever Redis fails. */
 
 declare(strict_types=1);
 
@@ -20,8 +20,12 @@ $trial->duringWork(function () use ($trial): void {
 });
 $trial->expect("report built\n", 'an outage that begins during the work');
 
-$trial->start(BLOCK);
+// The block itself must turn the retries off. Each of them would open a connection.
+$trial->start("ini_set('redislock.retry_for', '10');\n" . BLOCK . <<<'PHP'
+	preg_match('/^redislock_connections_total (\d+)/m', RedisLock::metrics(), $opened);
+	echo $opened[1] <= 2 ? 'without retries' : "$opened[1] connections";
+	PHP);
 $logged = fgets($trial->worker->output());
 check(str_starts_with($logged, 'Continuing without the lock: '), 'the page logs the outage', $logged);
 $trial->duringWork(fn () => null);
-$trial->expect("report built\n", 'an outage before the work');
+$trial->expect("report built\nwithout retries", 'an outage before the work');

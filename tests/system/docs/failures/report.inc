@@ -1,6 +1,6 @@
 <?php
 
-/* The reader's work, for the examples in docs/extension/README.md and docs/recipes/web-requests.md. */
+/* The reader's work, for the examples that build a report. */
 
 declare(strict_types=1);
 

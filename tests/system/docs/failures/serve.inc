@@ -1,6 +1,6 @@
 <?php
 
-/* The daemon's work, for the example in docs/extension/README.md. */
+/* The daemon's work, for the example in docs/extension/workers.md. */
 
 declare(strict_types=1);
 

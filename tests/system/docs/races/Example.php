@@ -24,6 +24,7 @@ final class Example
 	 * @param bool $isFenced false: it promises nothing once its lease has ended
 	 * @param string $blockWith on a page with several examples, skips the blocks that lack this text
 	 * @param ?string $rival other code that changes the same data. The first worker runs it instead of the example
+	 * @param bool $usesMysqli its $db is a mysqli connection
 	 */
 	public function __construct(
 		public readonly string $file,
@@ -37,6 +38,7 @@ final class Example
 		public readonly bool $isFenced = true,
 		string $blockWith = '',
 		public readonly ?string $rival = null,
+		public readonly bool $usesMysqli = false,
 	) {
 		$code = self::read(dirname(__DIR__, 4) . "/$file", $blockWith) . $append;
 		foreach ($edits as $text => $replacement) {
@@ -46,7 +48,7 @@ final class Example
 			$code = str_replace($text, $replacement, $code);
 		}
 		$code = preg_replace(['/^<\?php/', '/^\$db = new PDO.*/m'], '', without_waits($code));
-		$setUp = '/^(\$db->exec\(.(CREATE|INSERT)|\S*Schema::create).*?\);$/ms';
+		$setUp = '/^(\$db->exec\(.(CREATE|ALTER|INSERT)|\S*Schema::create).*?\);$/ms';
 		preg_match_all($setUp, $code, $statements);
 		preg_match_all('/^use .*/m', $code, $imports);
 		$this->setUp = implode("\n", [...$imports[0], ...$statements[0]]);

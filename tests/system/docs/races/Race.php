@@ -7,6 +7,7 @@ namespace RedisLock\Tests\Races;
 use DomainException;
 use Error;
 use ErrorException;
+use mysqli_sql_exception;
 use PDO;
 use PDOException;
 use RedisLock\Client;
@@ -80,10 +81,8 @@ final class Race
 			$crashes = [Error::class, TypeError::class, ErrorException::class, 'RedisLock\RedisLockError'];
 			$this->expect(!in_array($worker->outcome, $crashes, true), 'it crashes');
 			$this->expect(!$worker->inTransaction, 'its transaction stays open');
-			$this->expect(
-				$worker->outcome !== PDOException::class || $rival?->inTransaction,
-				'its SQL fails, although no other transaction is open',
-			);
+			$sqlFails = in_array($worker->outcome, [PDOException::class, mysqli_sql_exception::class], true);
+			$this->expect(!$sqlFails || $rival?->inTransaction, 'its SQL fails, although no other transaction is open');
 		}
 		return $isStopped;
 	}
@@ -115,7 +114,7 @@ final class Race
 			// As the comments of the examples say.
 			$code = preg_replace('/ON CONFLICT \((\w+)\) DO NOTHING/', 'ON DUPLICATE KEY UPDATE $1 = $1', $code);
 		}
-		return new Worker($code, $this->dsn, $waitsForRows);
+		return new Worker($code, $this->dsn, $waitsForRows, $this->example->usesMysqli);
 	}
 
 	private function endLeases(): void

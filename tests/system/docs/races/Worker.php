@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Tests\Races;
 
 use ErrorException;
-use PDO;
 use RuntimeException;
 use Throwable;
 
@@ -21,7 +20,7 @@ final class Worker
 	/** @var resource */
 	private $channel;
 
-	public function __construct(string $code, string $dsn, bool $waitsForRows)
+	public function __construct(string $code, string $dsn, bool $waitsForRows, private readonly bool $usesMysqli)
 	{
 		$ends = stream_socket_pair(STREAM_PF_UNIX, STREAM_SOCK_STREAM, 0);
 		$this->pid = pcntl_fork();
@@ -73,7 +72,8 @@ final class Worker
 		ob_start();
 		set_error_handler(fn (int $level, string $message) => throw new ErrorException($message));
 		$stops = $this->awaitOrder();
-		$db = new Connection($dsn, $waitsForRows, function (string $place) use (&$stops, &$db): void {
+		$class = $this->usesMysqli ? MysqliConnection::class : Connection::class;
+		$db = new $class($dsn, $waitsForRows, function (string $place) use (&$stops, &$db): void {
 			if (--$stops === 0) {
 				$this->answer($place, null, $db);
 				$stops = $this->awaitOrder();
@@ -81,7 +81,7 @@ final class Worker
 		});
 		try {
 			// In a function, so that its locks are released before the answer.
-			(static fn (PDO $db, string $code) => eval($code))($db, $code);
+			(static fn (object $db, string $code) => eval($code))($db, $code);
 			$end = [ob_get_contents(), 'done'];
 		} catch (Throwable $thrown) {
 			$end = [$thrown->getMessage(), $thrown::class];
@@ -95,7 +95,7 @@ final class Worker
 		return (int) (fgets($this->channel) ?: throw new RuntimeException('the test has ended'));
 	}
 
-	private function answer(string $place, ?string $outcome, Connection $db): void
+	private function answer(string $place, ?string $outcome, Connection|MysqliConnection $db): void
 	{
 		fwrite($this->channel, json_encode([$place, $outcome, $db->hasTransaction()]) . "\n");
 	}
