@@ -134,7 +134,8 @@ final class Callback
 				throw new LogicException("run() cannot start inside a transaction on the connection \"$name\", which "
 					. 'may read rows from before the lock and would commit after its release. Take all locks first, '
 					. 'and start the transaction or once() inside the innermost callback. Work that may follow the '
-					. 'commit can call run() from DB::afterCommit()');
+					. 'commit can call run() from DB::afterCommit(). If the callback only uses other connections, '
+					. 'name them with fenceWrites([...])');
 			}
 		}
 	}

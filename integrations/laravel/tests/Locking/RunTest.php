@@ -204,6 +204,15 @@ final class RunTest extends RunTestCase
 		$this->assertSame(1, DB::connection('unlisted')->transaction($run));
 	}
 
+	public function testTheRefusalNamesARemedyForATransactionOnAnotherConnection(): void
+	{
+		$this->useDatabase('pgsql');
+		config(['redislock.fence_connections' => ['main', 'second']]);
+		$import = static fn (Fenced $lock) => DB::connection('second')->transaction(fn () => $lock->run(self::add(...)));
+		$this->assertThrows(fn () => $import(Fenced::writes('a')), LogicException::class, 'fenceWrites([...])');
+		$this->assertSame(1, $import(Fenced::writes('a')->fenceWrites(['main'])));
+	}
+
 	public function testALocalLockHasTheOrdinaryLease(): void
 	{
 		$this->useDatabase('sqlite');
