@@ -148,7 +148,8 @@ final class Store extends RedisStore
 	}
 
 	/**
-	 * Laravel 13 empties the database of lock_connection. With `servers`, that has other data and none of the locks.
+	 * Laravel 13 deletes keys in the database of lock_connection: those with the cache prefix, and before 13.51 all of
+	 * them. With `servers`, that database has other data and none of the locks.
 	 *
 	 * @throws BadMethodCallException which cache:clear --locks reports as not supported
 	 * @throws \Throwable from Laravel's Redis client
