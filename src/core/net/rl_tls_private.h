@@ -1,4 +1,7 @@
-/* Only for tls.c (one connection), tls_settings.c (certificates and keys), and tls_library.c (where OpenSSL is). */
+/*
+ * Only for tls.c (one connection), tls_settings.c (certificates and keys), tls_names.c (the names in a certificate),
+ * and tls_library.c (where OpenSSL is).
+ */
 #ifndef RL_TLS_PRIVATE_H
 #define RL_TLS_PRIVATE_H
 
@@ -34,6 +37,9 @@ void rl_tls_session_refuse(const SSL_CTX *settings, const rl_endpoint *endpoint,
 
 /* A session for a connection to this server. The caller frees it. NULL: there is none. */
 SSL_SESSION *rl_tls_session_take(const SSL_CTX *settings, const rl_endpoint *endpoint);
+
+/* Whether PHP's streams would find this host name or IP address in the certificate. */
+bool rl_tls_has_name(X509 *certificate, const char *name);
 
 /*
  * Writes a message to problem: what failed, its value if it has one, and the reason that OpenSSL gives, or

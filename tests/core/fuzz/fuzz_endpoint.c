@@ -137,6 +137,7 @@ static rl_buffer write_again(const rl_endpoint *endpoint)
 	if (endpoint->kind == RL_ENDPOINT_TLS) {
 		append_option(&dsn, "verify_peer", endpoint->verify_peer ? "1" : "0");
 		append_option(&dsn, "verify_peer_name", endpoint->any_name ? "0" : "1");
+		append_option(&dsn, "allow_self_signed", endpoint->self_signed ? "1" : "0");
 	}
 	return dsn;
 }

@@ -125,22 +125,21 @@ final class ConnectionSettings
 		return self::login($this->settings)[0] === '' ? $this->with(['username' => $user, 'password' => null]) : $this;
 	}
 
-	/**
-	 * @internal See TlsOptions::adapt().
-	 * @return array{self, bool}
-	 */
-	public function adaptTls(): array
+	/** @internal Leaves out the ciphers, and gives sentinels and data servers one rule for certificates. */
+	public function adaptTls(): self
 	{
 		if (!$this->usesTls()) {
-			return [$this, true];
+			return $this;
 		}
 		$given = TlsOptions::of($this->settings, $this->predis);
-		[$ssl, $isFinal] = TlsOptions::adapt($given, array_column(array_map($this->address(...), $this->nodes), 1));
-		if ($this->service !== null && isset($this->nodes[0]['ssl'])) {
-			$ssl = TlsOptions::withNameCheckOf($ssl, (array) $this->nodes[0]['ssl']);
+		$ssl = array_diff_key($given, ['ciphers' => 0]);
+		$nodes = $this->nodes;
+		if ($this->service !== null && isset($nodes[0]['ssl']) && $nodes[0]['ssl'] != $given) {
+			[$ssl, $nodes[0]['ssl']] = TlsOptions::withOneTrust($ssl, (array) $nodes[0]['ssl']);
+			$ssl = TlsOptions::withNameCheckOf($ssl, $nodes[0]['ssl']);
 		}
-		$nodes = array_map(static fn (array $node) => ($node['ssl'] ?? null) == $given ? ['ssl' => $ssl] + $node : $node, $this->nodes);
-		return [new self($this->name, ['ssl' => $ssl, 'context' => null] + $this->settings, $nodes, $this->predis, $this->service), $isFinal];
+		$nodes = array_map(static fn (array $node) => ($node['ssl'] ?? null) == $given ? ['ssl' => $ssl] + $node : $node, $nodes);
+		return new self($this->name, ['ssl' => $ssl, 'context' => null] + $this->settings, $nodes, $this->predis, $this->service);
 	}
 
 	/** Whether phpredis is told to serialize or compress what it writes. */

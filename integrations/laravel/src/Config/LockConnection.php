@@ -216,11 +216,7 @@ final class LockConnection
 
 	private function dsn(bool $login): string
 	{
-		[$settings, $isFinal] = $this->settings()->adaptTls();
-		if (!$isFinal) {
-			// The next lock asks the server again.
-			$this->state = null;
-		}
+		$settings = $this->settings()->adaptTls();
 		return ($login ? $settings->withDefaultUser(config("database.redis.$this->name.username")) : $settings)->dsn($login);
 	}
 

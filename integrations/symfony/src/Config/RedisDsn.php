@@ -32,6 +32,7 @@ final class RedisDsn
 		'peer_name' => 'peer_name',
 		'verify_peer' => 'verify_peer',
 		'verify_peer_name' => 'verify_peer_name',
+		'allow_self_signed' => 'allow_self_signed',
 	];
 
 	/** These change neither whom a connection trusts nor whether it is encrypted. */
@@ -135,7 +136,7 @@ final class RedisDsn
 				'The DSN option ssl[%s] is not supported. The supported options are: ssl[%s].',
 				$name,
 				implode('], ssl[', array_keys(self::TLS_OPTIONS)),
-			))] = str_starts_with($name, 'verify_') ? self::flag($value) : $value;
+			))] = preg_match('/^(verify|allow)_/', $name) === 1 ? self::flag($value) : $value;
 		}
 		// PHP looks for a key that is not named in the file of the certificate.
 		return isset($options['cert']) ? $options + ['key' => $options['cert']] : $options;

@@ -52,6 +52,7 @@ final class SymfonyDsnTest extends TestCase
 	#[TestWith(['redis://h?dbindex=&timeout=500ms', 'redis://h?timeout=0.5'])]
 	#[TestWith(['redis://h?ssl[verify_peer]=off', 'rediss://h?verify_peer=0'])]
 	#[TestWith(['redis://h?ssl[verify_peer]=of', 'rediss://h?verify_peer=of'])]
+	#[TestWith(['redis://h?ssl[allow_self_signed]=on', 'rediss://h?allow_self_signed=1'])]
 	#[TestWith(['redis://h?ssl[verify_peer_name]=off', 'rediss://h?verify_peer_name=0'])]
 	#[TestWith(['redis://h?ssl[verify_peer_name]=', 'rediss://h?verify_peer_name='])]
 	#[TestWith(['rediss://h?ssl[local_cert]=c&ssl[SNI_enabled]=1', 'rediss://h?cert=c&key=c'])]
