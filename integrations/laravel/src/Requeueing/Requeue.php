@@ -55,7 +55,7 @@ final class Requeue
 		if (!$isReleasable || !isset($job->job) || $job->job instanceof SyncJob) {
 			throw Busy::ofSynchronousJob($this->terms);
 		}
-		$delay = $this->delay((int) MockedJob::ask($job->attempts(...)), $contention);
+		$delay = $this->delay((int) MockedJob::ask($job->job, $job->attempts(...)), $contention);
 		if ($contention === null || $this->parking === null) {
 			$delay = $contention?->refund($delay) ?? $delay;
 			$this->whenSafe($job->job, static fn () => $job->release($delay));

@@ -12,6 +12,7 @@ use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Queue\Jobs\SqsJob;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
+use JMac\Testing\Double;
 use Mockery;
 use PHPUnit\Framework\Attributes\DataProvider;
 use RedisLock\Laravel\Fenced;
@@ -23,7 +24,7 @@ final class MockedJobTest extends DatabaseTestCase
 {
 	public static function mocks(): iterable
 	{
-		foreach (['mock', 'spy', 'PHPUnit'] as $kind) {
+		foreach (['mock', 'spy', 'PHPUnit', 'Double'] as $kind) {
 			foreach (['array', 'redislock'] as $store) {
 				yield "$kind, $store" => [$kind, $store];
 			}
@@ -103,6 +104,10 @@ final class MockedJobTest extends DatabaseTestCase
 		if ($kind === 'PHPUnit') {
 			$mock = $this->createMock($class);
 			$mock->expects($this->exactly($releases))->method('release');
+		} elseif ($kind === 'Double') {
+			$mock = Double::for($class)->strict();
+			$mock->expects('release')->times($releases);
+			$this->beforeApplicationDestroyed(static fn () => Double::verify($mock));
 		} else {
 			$mock = Mockery::$kind($class);
 			$mock->shouldReceive('release')->times($releases);
