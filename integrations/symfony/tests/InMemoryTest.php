@@ -96,7 +96,7 @@ final class InMemoryTest extends TestCase
 		$this->assertFalse($two->acquireRead());
 	}
 
-	/** As docs/symfony/messages.md says it. */
+	/** As docs/symfony/testing.md says it. */
 	public function testAHandlerAlone(): void
 	{
 		$lock = (new FakeClient())->lock('account:7');

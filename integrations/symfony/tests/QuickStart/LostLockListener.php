@@ -2,7 +2,7 @@
 
 declare(strict_types=1);
 
-// The listener of docs/symfony/cases.md. DocsTest compares the page with this file, and both SkeletonTest and
+// The listener of docs/symfony/messages.md. DocsTest compares the page with this file, and both SkeletonTest and
 // LostLockListenerTest run it.
 
 namespace App;

@@ -7,6 +7,8 @@ use Closure;
 use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
 use RedisLock\Symfony\Tests\Fence\App\Handlers;
+use RedisLock\Symfony\Tests\Guide\FeeHandler;
+use RedisLock\Symfony\Tests\Guide\TransferHandler;
 use RedisLock\Symfony\Tests\Support\Log;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
@@ -17,7 +19,7 @@ use Symfony\Component\HttpKernel\Kernel as BaseKernel;
 /**
  * An application with two databases, two entity managers on the first, and Doctrine's caches. Its environment says
  * what else it has: "web" has no Messenger and no setting of ours, "unused" does not even use Once, "bus" has
- * Messenger, and "prefixed" has also fence_by_prefix and doctrine_transaction.
+ * Messenger, "guide" has also the handlers of the manual, and "prefixed" has fence_by_prefix and doctrine_transaction.
  */
 final class Kernel extends BaseKernel
 {
@@ -59,7 +61,7 @@ final class Kernel extends BaseKernel
 
 	private function configureContainer(ContainerConfigurator $container): void
 	{
-		$hasBus = in_array($this->environment, ['bus', 'prefixed'], true);
+		$hasBus = in_array($this->environment, ['bus', 'guide', 'prefixed'], true);
 		$container->extension('framework', [
 			'secret' => 'test',
 			'test' => true,
@@ -69,7 +71,7 @@ final class Kernel extends BaseKernel
 			'scheduler' => false,
 			'cache' => ['pools' => ['doctrine_pool' => ['adapter' => 'cache.adapter.filesystem']]],
 			'messenger' => !$hasBus ? false : [
-				'buses' => ['bus' => $this->environment === 'bus' ? [] : ['middleware' => ['doctrine_transaction']]],
+				'buses' => ['bus' => $this->environment === 'prefixed' ? ['middleware' => ['doctrine_transaction']] : []],
 				'failure_transport' => 'failed',
 				'transports' => [
 					'async' => [
@@ -101,7 +103,7 @@ final class Kernel extends BaseKernel
 		]);
 		$container->extension('redislock', match ($this->environment) {
 			'web', 'unused' => ['dsn' => '%env(MISSING_DSN)%', 'messenger' => false],
-			'bus' => ['dsn' => '%env(REDISLOCK_DSN)%', 'fence_connections' => ['default']],
+			'bus', 'guide' => ['dsn' => '%env(REDISLOCK_DSN)%', 'fence_connections' => ['default']],
 			'prefixed' => ['dsn' => '%env(REDISLOCK_DSN)%?prefix=shop:', 'fence_by_prefix' => true],
 		});
 		$services = $container->services()->defaults()->autowire()->autoconfigure();
@@ -113,6 +115,10 @@ final class Kernel extends BaseKernel
 		if ($hasBus) {
 			$services->set(Handlers::class);
 			$services->set(Wallets::class)->public();
+		}
+		if ($this->environment === 'guide') {
+			$services->set(TransferHandler::class);
+			$services->set(FeeHandler::class);
 		}
 	}
 }
