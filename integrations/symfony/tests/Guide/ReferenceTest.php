@@ -104,6 +104,10 @@ final class ReferenceTest extends TestCase
 
 	private static function acceptsVariable(string $name, NodeInterface $node): bool
 	{
+		// The container accepts a variable for such a switch, but counts it as true, as MatrixTest shows.
+		if ($node->getName() === 'enabled') {
+			return false;
+		}
 		$config = match (true) {
 			$node instanceof PrototypedArrayNode => '%env(csv:X)%',
 			$node instanceof BooleanNode, $node instanceof EnumNode => '%env(bool:X)%',
@@ -112,8 +116,6 @@ final class ReferenceTest extends TestCase
 		};
 		$path = explode('.', $name);
 		$config = [$path[0] => isset($path[1]) ? [$path[1] => $config] : $config];
-		// Leave sessions off, because these tests do not have their package.
-		$config['session']['enabled'] ??= false;
 		$container = new ContainerBuilder();
 		$container->getParameterBag()->add(['kernel.environment' => 'test', 'kernel.build_dir' => __DIR__]);
 		$container->registerExtension((new RedisLockSymfonyBundle())->getContainerExtension());

@@ -148,6 +148,7 @@ same(404, post('/customers/99/waive'), 'the controller with an unknown customer'
 $lock = service(Client::class)->lock('customer:25', 3600);
 check($lock->acquire() !== null, 'another holder gets the lock');
 same(409, post('/customers/25/waive'), 'the controller while the lock is held');
+check(in_array(post('/customers/025/waive'), [404, 409], true), 'another spelling of the ID does not get past the lock');
 bill(25, 'held');
 attempt();
 same(200, post('/payments', ['id' => 'held', 'customer' => '25'] + $payment), 'a payment needs no lock');
@@ -170,7 +171,7 @@ same(500, post('/customers/27/waive'), 'the controller after a later holder');
 expect_books(27, 'after an overtaken request');
 
 $entries = fn (): int => db()->fetchOne('SELECT COUNT(*) FROM job_log');
-same(0, $entries(), 'the listener of docs/reference/fenced-writes.md has ignored the other failures');
+same(0, $entries(), 'the listener of docs/symfony/messages.md has ignored the other failures');
 bill(27, 'overtaken');
 expect_retry('BillCustomer', 'an overtaken message');
 same(1, $entries(), 'the listener logs the rejection');
