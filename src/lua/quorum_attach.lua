@@ -11,6 +11,7 @@
 --include lib/node_time.lua
 --include lib/node_ready.lua
 --include lib/grant_fence.lua
+--include lib/keep_trace.lua
 --include lib/require_master.lua
 
 local time, problem = node_time()
@@ -26,7 +27,7 @@ if redis.call('GET', KEYS[1]) ~= ARGV[1] then
 	return {0}
 end
 local fence
-fence, problem = grant_fence(KEYS[2], ARGV[3], ARGV[4], time)
+fence, problem = grant_fence(KEYS[2], keep_trace(ARGV[3], true), ARGV[4], time)
 if not fence then
 	return problem
 end

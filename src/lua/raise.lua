@@ -11,6 +11,7 @@
 --include lib/version.lua
 --include lib/details_argument.lua
 --include lib/grant_id.lua
+--include lib/keep_trace.lua
 --include lib/node_time.lua
 --include lib/node_ready.lua
 --include lib/require_master.lua
@@ -28,9 +29,10 @@ if redis.call('GET', KEYS[1]) ~= ARGV[1] or (ARGV[5] ~= '' and grant_id(KEYS[4],
 	require_master(KEYS[1])
 	return {0}
 end
+local retention = keep_trace(ARGV[3])
 -- The retention begins when this node's clock has passed the fence: see settle_fence.lua.
 local function lifetime(fence)
-	return string.format('%.0f', ARGV[3] + math.max(0, math.floor((fence - time) / 1000)))
+	return string.format('%.0f', retention + math.max(0, math.floor((fence - time) / 1000)))
 end
 if stored and #stored <= 16 and string.find(stored, '^[1-9]%d*$') and tonumber(stored) >= tonumber(ARGV[2]) then
 	redis.call('PEXPIRE', KEYS[2], lifetime(stored))

@@ -44,10 +44,35 @@ $other->attach($lock->detach());
 same(true, $other->fence() > $first, 'and attached');
 same(true, $other->release(), 'and released');
 
+// A holder with details may acquire its lock again, unless it finds the operator's fence.
+$hours = fn (string $name) => (int) round(redis()->must('TTL', fence_key($name)) / 3600);
+$operators = [
+	'forceRelease()' => fn (RedisLock\Client $client, string $name) => $client->forceRelease($name),
+	'a repeated attach()' => function (RedisLock\Client $client, string $name, string $token): void {
+		$client->lock($name, autoRelease: false)->attach($token);
+		$client->lock($name, autoRelease: false)->attach($token);
+		$client->release($name, $token);
+	},
+];
+foreach ($operators as $name => $operator) {
+	foreach ([[0.0, 'job', 24], [3600.0, 'job', 24], [604800.0, 'job', 168], [3600.0, null, 1]] as [$seconds, $label, $expected]) {
+		$client = client(fenceRetention: $seconds);
+		$lock = $client->lock("$name $seconds $label", 600.0, autoRelease: false, label: $label);
+		$lock->acquire();
+		$operator($client, "$name $seconds $label", $lock->token());
+		same($expected, $hours("$name $seconds $label"), "$name, a retention of $seconds s, the label '$label'");
+	}
+}
+$lock = client(fenceRetention: 3600.0)->lock('passed on', 600.0, label: 'first');
+$lock->acquire();
+$next = client(fenceRetention: 3600.0)->lock('passed on', label: 'second');
+$next->attach($lock->detach());
+same(1, $hours('passed on'), 'a successor with a label is no operator');
+
 $lock = client(fenceRetention: 7200.0)->lock('by argument', 30.0);
 $lock->acquire();
 between(7200000 - 60000, 7200000, redis()->must('PTTL', fence_key('by argument')), 'the argument wins over the setting');
 done();
 ?>
 --EXPECT--
-10 checks passed
+19 checks passed

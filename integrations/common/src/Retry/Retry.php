@@ -179,7 +179,7 @@ final class Retry
 				return;
 			}
 		} catch (ServerException | ValueError) {
-			// The key holds something that is no owner token, or Redis is full. This call leaves its trace even then.
+			// The key holds something that is no owner token, or Redis refuses to attach. This call still leaves a trace.
 		}
 		$client->forceRelease($name);
 	}
