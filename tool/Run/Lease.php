@@ -26,6 +26,9 @@ final class Lease
 	/** Why a lost lock was not acquired again. It is reported last, because a full stderr would delay the signal. */
 	private ?string $obstacle = null;
 
+	/** @var array<int, string> the owner token of each of our acquisitions, by its fencing token */
+	private array $acquisitions = [];
+
 	private bool $isOverdue = false;
 	private bool $wasEverOverdue = false;
 	private bool $isBounded = false;
@@ -53,7 +56,7 @@ final class Lease
 	{
 		$fence = $this->lock->acquire($wait);
 		$this->taken = self::now();
-		$this->noteEnd();
+		$this->noteAcquisition();
 		return $fence;
 	}
 
@@ -123,6 +126,7 @@ final class Lease
 		try {
 			$this->lock = $this->describe($this->taken + $this->maxTime - self::now());
 			$fence = $this->lock->attach($token);
+			$this->noteAcquisition();
 			@fwrite($socket, $fence === null ? "lost\n" : "attached\n");
 		} finally {
 			if ($fence === null) {
@@ -184,7 +188,7 @@ final class Lease
 			return false;
 		}
 		$this->acquiredAgainAfter = self::now() - $this->taken;
-		$this->noteEnd();
+		$this->noteAcquisition();
 		($this->say)('acquired-again', 'Redis lost the lock and knows of no other holder, so it was acquired again');
 		return true;
 	}
@@ -199,16 +203,27 @@ final class Lease
 		}
 		// A rival that has finished and an operator have both used up a fencing token. A smaller one than ours comes
 		// from an old snapshot or a lagging replica.
+		$previous = (int) $this->fence();
 		$state = $this->client->inspect($this->name);
-		if ($state['held'] || $state['fence'] > $this->fence()) {
+		$restored = $this->ownToken($state['token'], $state['fence']);
+		if (($state['held'] && $restored === null) || $state['fence'] > $previous) {
 			return $rival;
+		}
+		$evictions = new Evictions($this->client, $this->name, $this->hasTimeForCall(...));
+		$doubt = $evictions->whyRivalMayBeHidden($state['fence'], $previous);
+		if ($doubt !== null) {
+			return $doubt;
+		}
+		// A restored lease may be nearly over, and attach() only gets what is left of it.
+		if ($restored !== null && $this->hasTimeForCall() && !$this->client->renew($this->name, $restored, $this->ttl)) {
+			$restored = null;
 		}
 		if (!$this->hasTimeForCall()) {
 			return $tooLate;
 		}
 		Internal::limitRenewal($this->lock, $this->taken + $this->renewFor($this->maxTime) - self::now());
-		$previous = $this->fence();
-		$fence = $this->lock->acquire();
+		// Unlike a release, attach() does not offer the lock to a waiter.
+		$fence = $restored === null ? $this->lock->acquire() : $this->lock->attach($restored);
 		if ($fence === null) {
 			return $rival;
 		}
@@ -218,6 +233,25 @@ final class Lease
 			return "its fencing token is ahead of the server's clock, so a rival would have left no trace";
 		}
 		return null;
+	}
+
+	/**
+	 * Returns the holder's owner token if a replica or a snapshot has brought back one of our own acquisitions. With
+	 * another fencing token, somebody has attached to it, and may still be working.
+	 */
+	private function ownToken(#[\SensitiveParameter] ?string $token, ?int $fence): ?string
+	{
+		$ours = $fence === null ? $this->acquisitions : [$this->acquisitions[$fence] ?? null];
+		return in_array($token, $ours, true) ? $token : null;
+	}
+
+	private function noteAcquisition(): void
+	{
+		$token = $this->lock->token();
+		if ($token !== null) {
+			$this->acquisitions[(int) $this->fence()] = $token;
+		}
+		$this->noteEnd();
 	}
 
 	private function noteEnd(): void

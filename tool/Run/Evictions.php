@@ -1,0 +1,80 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Tool\Run;
+
+use Closure;
+use RedisLock\Client;
+use RedisLock\FailureException;
+use RedisLock\Internal;
+
+/**
+ * A rival and an operator leave a larger fencing token behind, but Redis can evict it. A missing token therefore only
+ * shows that nobody came if its server has evicted nothing.
+ */
+final class Evictions
+{
+	/** Proxies refuse INFO, but pass a script on to the server that has its key. */
+	private const SCRIPT = "return redis.call('GET', KEYS[1]) or {redis.call('INFO', 'stats')}";
+
+	/** @param Closure(): bool $hasTimeForCall */
+	public function __construct(
+		private readonly Client $client,
+		private readonly string $name,
+		private readonly Closure $hasTimeForCall,
+	) {
+	}
+
+	/**
+	 * @param int|null $stored the fencing token that inspect() has found
+	 * @param int $own that of the lost lock
+	 * @return string|null null: no eviction can have hidden anybody
+	 */
+	public function whyRivalMayBeHidden(?int $stored, int $own): ?string
+	{
+		$addresses = array_column(Internal::servers($this->client), 'address');
+		// On a quorum, that token may come from a node that the rival has not reached.
+		if ($stored !== null && count($addresses) === 1) {
+			return null;
+		}
+		['prefix' => $prefix, 'timeout' => $timeout] = Internal::settings($this->client);
+		$key = Internal::keys($prefix, $this->name)['fence'];
+		// A rival has had a majority of the nodes, so any other majority includes one of them.
+		$needed = intdiv(count($addresses), 2) + 1;
+		$doubt = null;
+		$until = Lease::now() + $timeout;
+		foreach ($addresses as $address) {
+			// The job works meanwhile, so silent nodes do not each get a timeout.
+			if (Lease::now() >= $until || !($this->hasTimeForCall)()) {
+				break;
+			}
+			$answer = $this->ask(Internal::owner($this->client, $key) ?? $address, $key, $own);
+			if ($answer === null && --$needed === 0) {
+				return null;
+			}
+			$doubt ??= $answer;
+		}
+		return $doubt ?? 'too little time was left to ask whether Redis has evicted keys';
+	}
+
+	/** @return string|null why this server cannot rule out a rival */
+	private function ask(string $address, string $key, int $own): ?string
+	{
+		try {
+			[$reply] = Internal::send($this->client, $address, false, [['EVAL', self::SCRIPT, '1', $key]], 0.0);
+		} catch (FailureException $failure) {
+			$reply = $failure;
+		}
+		if (is_string($reply)) {
+			return (int) $reply > $own ? 'somebody else has taken or broken it' : null;
+		}
+		if (is_array($reply) && preg_match('/^evicted_keys:(\d+)/m', (string) ($reply[0] ?? ''), $evicted) === 1) {
+			return $evicted[1] === '0'
+				? null
+				: 'Redis has evicted keys, so it may have forgotten another holder or a forced release';
+		}
+		return 'INFO, which needs the +info permission, did not tell whether Redis has evicted keys'
+			. ($reply instanceof FailureException ? ": {$reply->getMessage()}" : '');
+	}
+}
