@@ -6,7 +6,6 @@ declare(strict_types=1);
 
 $expected = match (true) {
 	str_contains(BLOCK, "['payment'") => [1000, 1300, 0],
-	str_contains(BLOCK, "['fee'") => [900, 900, 0],
 	str_contains(BLOCK, "['prices'") => [1000, 1000, 1200],
 };
 same($expected, $stored(), 'after the first run');

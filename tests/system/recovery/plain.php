@@ -1,6 +1,6 @@
 <?php
 
-// A plain worker with FenceGuard. As docs/pdo/production.md advises, it only exits after a PDOException.
+// A plain worker with FenceGuard. As docs/pdo/README.md advises, it only exits after a PDOException.
 declare(strict_types=1);
 
 namespace RedisLock\Tests\Recovery;

@@ -46,6 +46,19 @@ final class FencedCallManualTest extends FencedCallTestCase
 		$this->assertSame('done', $status());
 	}
 
+	public function testTheEloquentExampleSavesItsModel(): void
+	{
+		$this->open('sqlite');
+		$capsule = Db::capsule($this->server->dsn);
+		$capsule->bootEloquent();
+		$fenced = Fenced::on($capsule->getConnection(), $this->redis->client());
+		$id = 1;
+		$cents = 5;
+		$this->pdo->exec('CREATE TABLE account (id INT, cents INT); INSERT INTO account VALUES (1, 100)');
+		require __DIR__ . '/../Manual/eloquent.php';
+		$this->assertSame(105, $this->pdo->query('SELECT cents FROM account')->fetchColumn());
+	}
+
 	#[TestWith(['pdo'])]
 	#[TestWith(['doctrine'], 'Orm')]
 	#[TestWith(['eloquent'])]
