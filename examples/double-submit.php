@@ -1,11 +1,13 @@
 <?php
 
 /*
- * Makes one purchase for a form that is submitted twice. See docs/recipes/web-requests.md#a-request-that-does-not-run-twice.
+ * Makes one purchase for a form that is submitted twice.
+ * See docs/recipes/web-requests.md#a-request-that-does-not-run-twice.
  * The form has a hidden field with a random key, such as bin2hex(random_bytes(16)).
  *
  * If the worker dies or pauses before the INSERT, the next request calls the provider with the same idempotency key,
- * and must get the first payment back. A provider may forget the key, so follow docs/recipes/payments.md#calling-the-provider.
+ * and must get the first payment back. A provider may forget the key, so follow
+ * docs/recipes/payments.md#calling-the-provider.
  *
  * On MySQL or MariaDB, replace `ON CONFLICT (x) DO NOTHING` with `ON DUPLICATE KEY UPDATE x = x`. Declare the key
  * column as VARBINARY, because lock names are case-sensitive and these databases ignore case by default.

@@ -1,7 +1,7 @@
 <?php
 
 /*
- * Every worker calls lead() in a loop, and one of them leads. See docs/recipes/web-requests.md#a-leader-among-workers.
+ * Every worker calls lead() in a loop, and one of them leads. See docs/recipes/batch-jobs.md#a-leader-among-workers.
  */
 
 declare(strict_types=1);

@@ -9,7 +9,8 @@
  *   0,15,30,45 3-5 * * * bin/report $(date +\%F)
  *
  * If a server freezes until its lock expires, the report may be built twice, but the primary key ensures that only one
- * is saved. To send the report by email, use an outbox table: see docs/extension/long-jobs.md#what-cannot-be-fenced.
+ * is saved. To send the report by email, use an outbox table:
+ * see docs/recipes/web-requests.md#mail-from-a-request.
  *
  * On MySQL or MariaDB, replace `ON CONFLICT (x) DO NOTHING` with `ON DUPLICATE KEY UPDATE x = x`. Declare the key
  * column as VARBINARY, because lock names are case-sensitive and these databases ignore case by default.

@@ -6,7 +6,7 @@ run_docs() {
 	local options status name reason files database
 	mapfile -t options < <(php_options "$so")
 	# The code of a framework's page needs that framework: the tests of its package run it.
-	mapfile -t files < <(tree_files README.md 'docs/*.md' 'examples/*-recipes.md' \
+	mapfile -t files < <(tree_files README.md 'docs/*.md' \
 		':!docs/laravel' ':!docs/symfony' ':!docs/extension/event-loops.md')
 	[ ${#files[@]} -gt 0 ] || { fail "docs: there are none"; return; }
 	files+=(integrations/{cli,laravel,polyfill,session,symfony}/README.md stubs/README.md)

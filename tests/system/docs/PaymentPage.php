@@ -27,7 +27,7 @@ final class PaymentPage
 		$rename = static fn (string $text) => str_replace('PayOrder', 'PayWithCredit', $text);
 		// The page shows the changed lines without their indentation.
 		file_put_contents($rename($path), $rename(str_replace("\t", '', file_get_contents($source))));
-		(new Edits())->apply('.', $rename(self::block('examples/store-credit.md', 'diff', "// $path")));
+		(new Edits())->apply('.', $rename(self::block('docs/recipes/payments.md', 'diff', "// $path")));
 		return $rename($path);
 	}
 

@@ -5,7 +5,7 @@
 declare(strict_types=1);
 
 // These are meant to go on without the lock. cache.inc and leader.inc give them a rival.
-const GO_ON_WITHOUT_LOCK = ['examples/cache.php', 'examples/leader.php'];
+const GO_ON_WITHOUT_LOCK = ['docs/recipes/caching.md', 'examples/cache.php', 'examples/leader.php'];
 
 /** @return list<string> */
 function ask_redis(string $socket, string ...$command): array

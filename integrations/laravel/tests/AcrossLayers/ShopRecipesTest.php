@@ -26,7 +26,7 @@ use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\LostException;
 use RedisLock\NotAcquiredException;
 
-/** The code of examples/laravel-recipes.md and docs/recipes/database-only.md. */
+/** The code of docs/recipes/web-requests.md and database-only.md. */
 final class ShopRecipesTest extends DatabaseTestCase
 {
 	#[TestWith(['pgsql'])]

@@ -28,7 +28,7 @@ use Symfony\Component\Console\Tester\CommandTester;
 use Symfony\Component\Mailer\Event\MessageEvent;
 use Symfony\Component\Mailer\Exception\TransportException;
 
-/** The code of examples/symfony-recipes.md and docs/recipes/database-only.md. */
+/** The code of docs/recipes/web-requests.md and database-only.md. */
 #[Group('fence')]
 final class ShopRecipesTest extends FenceTestCase
 {

@@ -13,7 +13,7 @@ use Symfony\Component\DependencyInjection\Loader\Configurator\ContainerConfigura
 use Symfony\Component\HttpKernel\Kernel as BaseKernel;
 use Symfony\Component\Yaml\Yaml;
 
-/** An application in strict mode, which routes its mail as examples/symfony-recipes.md says. */
+/** An application in strict mode, which routes its mail as docs/recipes/web-requests.md says. */
 final class Kernel extends BaseKernel
 {
 	use MicroKernelTrait;
@@ -30,7 +30,7 @@ final class Kernel extends BaseKernel
 
 	private function configureContainer(ContainerConfigurator $container): void
 	{
-		$page = file_get_contents(__DIR__ . '/../../../../examples/symfony-recipes.md');
+		$page = file_get_contents(__DIR__ . '/../../../../docs/recipes/web-requests.md');
 		preg_match('/^```yaml\n(.*?)^```/ms', $page, $block);
 		$container->extension('framework', Yaml::parse($block[1])['framework'] + [
 			'secret' => 'test',

@@ -10,7 +10,7 @@ use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Support\Facades\DB;
 use RedisLock\Laravel\Fenced;
 
-/** The recipe "One job running and one waiting" of examples/laravel-recipes.md. */
+/** The recipe "One job running and one waiting" of docs/recipes/batch-jobs.md. */
 final class UpdateBalance implements ShouldQueue, ShouldBeUniqueUntilProcessing
 {
 	use Queueable;
