@@ -265,6 +265,12 @@ wait_until(fn () => !posix_kill($pid, 0), 'the worker has ended');
 between(0, 5.0, $client->inspect(session_lock($id))['remaining'] ?? 0, 'after a reload, at most one lease is left');
 same('2', $site->get($id, 'add')->body, 'and the user goes on');
 
+// A machine without a server is not in an outage.
+$before = $site->get($id, '')->body;
+$reply = $site->get($id, 'add', ['ini' => ['redislock.servers' => '']] + options(failOpen: true));
+contains('RedisLockError: No Redis server is set', $reply->body, 'without a server, failOpen starts no session');
+same([null, $before], [$reply->cookie, $site->get($id, '')->body], 'and the user keeps the session');
+
 // Outages.
 $site->errors();
 wait_until(fn () => !$client->inspect(session_lock($id))['held'], 'the last request has released');

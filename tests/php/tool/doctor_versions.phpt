@@ -17,7 +17,7 @@ $expect = function (array $ran, string $versions, bool $differ, string $case): v
 };
 $install = fn (array $packages) => file_put_contents(
 	"$server->dir/vendor/composer/installed.json",
-	json_encode(['packages' => [['name' => 'psr/log', 'version' => '4.0.0'], ...$packages]]),
+	json_encode(['packages' => [['name' => 'psr/log', 'version' => '3.0.0'], ...$packages]]),
 );
 $own = "extension $version, CLI $version";
 mkdir("$server->dir/vendor/composer", recursive: true);

@@ -9,6 +9,7 @@ use LogicException;
 use PDOException;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
+use RedisLock\Client;
 use RedisLock\FailureException;
 use RedisLock\NotAcquiredException;
 use RedisLock\Pdo\CannotFenceException;
@@ -20,6 +21,7 @@ use RedisLock\Pdo\Tests\Support\FencedCallTestCase;
 use RedisLock\Pdo\Tests\Support\Locks;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Pdo\Writes\UnfinishedException;
+use RedisLock\RedisLockError;
 use ValueError;
 
 /** Fenced with and without a rival. */
@@ -40,6 +42,14 @@ final class FencedCallTest extends FencedCallTestCase
 			throw new DomainException('no');
 		}));
 		$this->assertUsableWith(5);
+	}
+
+	public function testWithoutAServerTheCallbackDoesNotRun(): void
+	{
+		$this->open('sqlite');
+		$fenced = Fenced::on($this->pdo, new Client());
+		$this->assertThrows(RedisLockError::class, 'No Redis server', fn () => $fenced->run('a', $this->add(...)));
+		$this->assertUsableWith(0);
 	}
 
 	#[DataProvider('serversThatRefuseCommits')]

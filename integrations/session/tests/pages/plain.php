@@ -99,7 +99,7 @@ try {
 		session_write_close();
 	}
 	echo $_SESSION['n'] ?? 0;
-} catch (Exception | ValueError $thrown) {
+} catch (Exception | ValueError | RedisLock\RedisLockError $thrown) {
 	echo $thrown::class, ': ', $thrown->getMessage();
 	error_log((string) $thrown);
 	// A worker that lives on must not keep the lock.

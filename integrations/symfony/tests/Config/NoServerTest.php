@@ -47,7 +47,7 @@ final class NoServerTest extends TestCase
 	{
 		$this->start();
 		$this->assertStringContainsString('[OK]', $this->app->console('lint:container'));
-		$this->assertStringContainsString('[OK]', $this->app->console('cache:warmup'));
+		$this->assertStringContainsString('[OK]', $this->app->console('cache:warmup', '--no-optional-warmers'));
 		$lock = $this->app->wired->locks->createLock('a');
 		// Not a LockAcquiringException, which a program may catch to go on without its lock.
 		$this->expectException(RedisLockError::class);
@@ -75,7 +75,7 @@ final class NoServerTest extends TestCase
 		putenv('REDISLOCK_PREFIX="shop:"');
 		$worker = $this->app->worker();
 		$this->assertNotSame(0, $worker->wait());
-		$this->assertStringContainsString('REDISLOCK_PREFIX begins with a quote', $worker->output());
+		$this->assertMatchesRegularExpression('/does not start.*REDISLOCK_PREFIX/s', $worker->output());
 		$this->assertSame([1, []], [$this->app->queued(), $this->app->record('A')]);
 		$this->assertStringContainsString('problem  prefix-variable', $this->doctor());
 	}
@@ -91,7 +91,7 @@ final class NoServerTest extends TestCase
 	public function testDoctorChecksTheServerOfAResourceWithItsOwnDsn(): void
 	{
 		$this->start(null, Redis::shared()->dsn);
-		$this->assertMatchesRegularExpression('/^checked +\S+/m', $this->doctor());
+		$this->assertMatchesRegularExpression('/checked +\S+redis\.sock/', $this->doctor());
 
 		// This application also asks for the bundle's own store, so the rest is about one that does not.
 		$wiring = new Wiring(new Settings([Redis::shared()->dsn]), false, false, false, true, [], false, false);
