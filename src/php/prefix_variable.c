@@ -4,10 +4,10 @@
 #include <string.h>
 
 /* The value is not cleaned, because that would move the keys of running processes. */
-#define REFUSAL(cause)                                                                                                 \
-	"The environment variable REDISLOCK_PREFIX " cause ". Some readers of a .env file keep that and others do not, "   \
-	"so two machines could hold the same lock. Correct the variable. If every machine already uses exactly this "      \
-	"prefix, keep its keys instead: write it into php.ini as redislock.prefix, and unset the variable"
+#define REFUSAL(cause) \
+ "The environment variable REDISLOCK_PREFIX " cause ". Some readers of a .env file keep that and others do not, " \
+ "so two machines could hold the same lock. Correct the variable. If every machine already uses exactly this " \
+ "prefix, keep its keys instead: write it into php.ini as redislock.prefix, and unset the variable"
 
 static bool is_blank(char character)
 {

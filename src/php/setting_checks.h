@@ -16,10 +16,10 @@ bool php_redislock_check_servers_setting(const php_redislock_servers *list);
 bool php_redislock_check_prefix_setting(void);
 
 /* It names no path, because a page may show it to a visitor. */
-#define PHP_REDISLOCK_NO_SERVER                                                                                        \
-	"No Redis server is set for locks. Add redislock.servers = \"redis://HOST:6379\" to the ini file that loads the "  \
-	"extension, with the same HOST on every machine, and restart PHP. The extension does not read the environment "    \
-	"variable REDISLOCK_SERVERS. \"redislock doctor\" names that file, and looks for a mistake in it"
+#define PHP_REDISLOCK_NO_SERVER \
+ "No Redis server is set for locks. Add redislock.servers = \"redis://HOST:6379\" to the ini file that loads the " \
+ "extension, with the same HOST on every machine, and restart PHP. The extension does not read the environment " \
+ "variable REDISLOCK_SERVERS. \"redislock doctor\" names that file, and looks for a mistake in it"
 
 /* Why REDISLOCK_PREFIX keeps a client without a prefix argument from locking. Returns a constant, or NULL. */
 const char *php_redislock_prefix_refusal(void);
