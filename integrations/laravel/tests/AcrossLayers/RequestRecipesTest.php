@@ -29,7 +29,7 @@ final class RequestRecipesTest extends DatabaseTestCase
 	protected function setUp(): void
 	{
 		parent::setUp();
-		$this->useDatabase('sqlite');
+		$this->useDatabase('pgsql');
 		$this->database->pdo->exec('CREATE TABLE wallets (id INT PRIMARY KEY, cents INT NOT NULL)');
 		$this->database->pdo->exec('INSERT INTO wallets VALUES (1, 1000), (2, 1000)');
 	}
@@ -49,10 +49,10 @@ final class RequestRecipesTest extends DatabaseTestCase
 		$withdraw(1, '', 1)->assertJsonValidationErrorFor('key');
 		$withdraw(1, (string) Str::uuid(), -1)->assertJsonValidationErrorFor('cents');
 
-		Wallet::retrieved(fn () => $this->database->pdo->exec(
+		Wallet::updating(fn () => $this->database->pdo->exec(
 			"UPDATE redislock_fences SET fence = fence + 1 WHERE resource = 'wallet:2'",
 		));
-		$this->assertContains($withdraw(2, $key, 100)->status(), [500, 503]);
+		$withdraw(2, $key, 100)->assertInternalServerError();
 		$this->assertSame([400, 1000], $this->column('SELECT cents FROM wallets ORDER BY id'));
 		Wallet::flushEventListeners();
 		$withdraw(2, $key, 100)->assertExactJson(['cents' => 900]);

@@ -185,7 +185,8 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 	public function testThePagesTestOfABusyLock(): void
 	{
 		$command = [...$this->php(), 'vendor/bin/phpunit', '--no-configuration', '--do-not-cache-result', 'BusyWallet.php'];
-		$test = $this->start($command, ['APP_ENV' => 'testing', 'LOCKS_DRIVER' => 'array']);
+		$environment = ['APP_ENV' => 'testing', 'LOCKS_DRIVER' => 'array', 'TEST_ENTER' => static::ENTER];
+		$test = $this->start($command, $environment);
 		$this->assertSame(0, $test->wait(), $test->output() . $this->log());
 		$this->assertStringContainsString('OK (1 test', $test->output());
 		$this->assertSame([9900, 10000, 100], $this->rows());

@@ -24,7 +24,8 @@ final class BusyWallet extends TestCase
 	{
 		$tenant = Tenant::orderBy('id')->first();
 		$url = 'http://tenant0.test/wallets/7/withdraw';
-		$this->post($url)->assertOk();
+		$enter = getenv('TEST_ENTER');
+		$tenant->$enter(fn () => $this->post($url)->assertOk());
 		require __DIR__ . '/busy-test.php';
 	}
 }
