@@ -9,7 +9,7 @@ require_once __DIR__ . '/../../../../integrations/pdo/tests/docs.inc';
 
 final class RecipeTrial
 {
-	/** Defines $db, and pause() for a callback. The process pauses once, at the first place that begins with $pauseAt. */
+	/** Defines $db and pause(). The process pauses once, at the first place that begins with $pauseAt. */
 	private const PRELUDE = <<<'PHP'
 		[$folder, $dsn, $pauseAt] = $argument;
 		require "$folder/../../../../integrations/pdo/tests/docs.inc";

@@ -1,6 +1,6 @@
 <?php
 
-// The routes of docs/recipes/web-requests.md and docs/laravel/requests.md. Their tests compare the pages with this file,
+// The routes of docs/recipes/web-requests.md and docs/laravel/requests.md. Tests compare the pages with this file,
 // and ShopRecipesTest runs it.
 
 declare(strict_types=1);
