@@ -228,6 +228,15 @@ final class OperationsTest extends QueueTestCase
 		$this->loseAtEachHook(fn () => Redis::transaction($write), $count, [2]);
 	}
 
+	#[Group('since-13')]
+	public function testAnAtomicPipelineFinishesAsATransactionDoes(): void
+	{
+		$this->useClient('phpredis');
+		$write = fn ($redis) => [$redis->set($this->id, 1), DB::select('SELECT 1'), $redis->set($this->id, 2)];
+		$count = fn () => (int) Redis::getset($this->id, 0);
+		$this->loseAtEachHook(fn () => Redis::idempotentPipeline($write, atomic: true), $count, [2]);
+	}
+
 	#[Group('since-12')]
 	public function testTheFailoverQueueDoesNotTakeALossForAnOutage(): void
 	{
