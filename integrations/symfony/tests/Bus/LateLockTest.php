@@ -77,7 +77,7 @@ final class LateLockTest extends FenceTestCase
 
 	public function testADecoratedSyncTransportIsLockedBeforeTheMiddleware(): void
 	{
-		$shop = $this->shop('sqlite', ['middleware' => ['outer'], 'traced' => true]);
+		$shop = $this->shop('sqlite', ['middleware' => ['outer'], 'traced' => 'sync']);
 		$seen = [];
 		$shop->service('outer')->around = static function (Envelope $envelope, Closure $next) use ($shop, &$seen) {
 			$seen[] = $shop->service(Client::class)->inspect('a')['held'];

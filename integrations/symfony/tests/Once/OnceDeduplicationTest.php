@@ -9,6 +9,7 @@ use DomainException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Symfony\Tests\Fence\App\Codec;
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\FenceTestCase;
 use RedisLock\Symfony\Tests\Fence\Shop;
@@ -69,6 +70,51 @@ final class OnceDeduplicationTest extends FenceTestCase
 		Child::fork(fn () => $this->step(fn () => [$this->send(), posix_kill(getmypid(), SIGKILL)]))->wait();
 		$this->assertSame(0, $this->queued());
 		$this->step(fn () => [$this->send(), $this->send()]);
+		$this->assertSame(1, $this->queued());
+	}
+
+	/** The mark of the first attempt expires. The second has died too, and must not have left a lock that outlives it. */
+	public function testSoDoesTheRetryOfTwoKilledProcesses(): void
+	{
+		$this->start('pgsql');
+		$this->app->db->close();
+		$kill = fn () => $this->step(fn () => [$this->send(), posix_kill(getmypid(), SIGKILL)]);
+		$redis = Redis::shared()->predis();
+		Child::fork($kill)->wait();
+		[$mark] = array_values(preg_grep('/fence/', $redis->keys('*redislock-once-*'), PREG_GREP_INVERT));
+		$this->assertGreaterThan($redis->pttl('redislock:async') + 1000, $redis->pttl($mark));
+		$this->assertSame(1, $redis->del('redislock:async'));
+		Child::fork($kill)->wait();
+		$this->assertSame(1, $redis->del($mark));
+		$this->step($this->send(...));
+		$this->assertSame(1, $this->queued());
+	}
+
+	public function testAfterAKillAFailedDispatchCanBeRepeated(): void
+	{
+		$this->start('pgsql');
+		$this->app->db->close();
+		Child::fork(fn () => $this->step(fn () => [$this->send(), posix_kill(getmypid(), SIGKILL)]))->wait();
+		$this->step(function (): void {
+			Codec::$beforeEncode = static fn () => throw new DomainException();
+			$this->failureOf($this->send(...));
+			Codec::$beforeEncode = null;
+			$undone = fn () => [$this->send(), throw new DomainException()];
+			$this->failureOf(fn () => $this->app->db->transactional($undone));
+			$this->send();
+		});
+		$this->assertSame(1, $this->queued());
+	}
+
+	public function testTheQueueMayBeInTheTransactionOfAnotherConnection(): void
+	{
+		$second = ['connections' => ['second' => ['url' => '%env(DATABASE_URL)%']]];
+		$fenced = ['redislock' => ['fence_connections' => ['default', 'second']]];
+		$this->app = $this->shop('pgsql', ['once' => true, 'lock' => 'redislock', ...$second, ...$fenced]);
+		$attempt = fn (Closure $work) => $this->app->db->transactional(fn () =>
+			$this->app->service('once')->run('id', $work, 'second'));
+		$this->failureOf(fn () => $attempt(fn () => [$this->send(), throw new DomainException()]));
+		$attempt($this->send(...));
 		$this->assertSame(1, $this->queued());
 	}
 
