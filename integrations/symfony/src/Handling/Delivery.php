@@ -11,6 +11,7 @@ use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\Symfony\Config\IgnoredLockException;
 use RedisLock\Symfony\Flush\UnflushedNotice;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
+use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Requeueing\MessageLabel;
 use RedisLock\Symfony\Requeueing\ScheduledRun;
 use RedisLock\Symfony\Requeueing\UnsendableException;
@@ -21,6 +22,8 @@ use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\HandlerArgumentsStamp;
 use Throwable;
+use WeakMap;
+use WeakReference;
 
 /**
  * Has Locker run the rest of the bus under the lock of a message, and has Admission decide about one without it.
@@ -32,6 +35,9 @@ final class Delivery
 	/** How long each attempt waits for the lock of a message that cannot be requeued, in seconds. */
 	private const WAIT_IN_PLACE = 5.0;
 
+	/** @var WeakMap<MessageLock, WeakReference<object>> the message to whose handlers each lock was passed */
+	private WeakMap $messages;
+
 	public function __construct(
 		private readonly Locker $locker,
 		public readonly Admission $admission,
@@ -41,6 +47,7 @@ final class Delivery
 		private readonly ?FencedWrites $writes = null,
 		private readonly ?UnflushedNotice $notice = null,
 	) {
+		$this->messages = new WeakMap();
 	}
 
 	public function lockEarly(Dispatch $dispatch, Requirement $required, Envelope $envelope): void
@@ -205,6 +212,12 @@ final class Delivery
 	private function withLock(Envelope $envelope, HeldLock $held): Envelope
 	{
 		$others = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
+		// The retry of sync:// dispatches the envelope of the failed attempt, which still has that attempt's lock.
+		$earlier = ($others[0] ?? null) instanceof MessageLock ? $this->messages[$others[0]] ?? null : null;
+		if ($earlier?->get() === $envelope->getMessage()) {
+			array_shift($others);
+		}
+		$this->messages[$held->lock] = WeakReference::create($envelope->getMessage());
 		$acknowledge = $envelope->last(AckStamp::class);
 		if ($acknowledge !== null) {
 			$envelope = self::withAck($envelope, $this->dispatches->finishOnAck($held, $acknowledge));

@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Tests\Handling;
 
 use Closure;
 use JsonSerializable;
+use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use Psr\Log\NullLogger;
 use RedisLock\Symfony\Messenger\LockStamp;
@@ -99,6 +100,34 @@ final class HandlerArgumentsTest extends TestCase
 		$stamp = new HandlerArgumentsStamp(['a', 'named' => 'b']);
 		$this->assertSame(['a b'], self::dispatch([$without], $stamp));
 		$this->assertSame(['arguments a b', 'a b'], self::dispatch([$with, $without], $stamp));
+	}
+
+	/** Since 8.2, sync:// retries like this. The lock that a sender passes on is an argument like any other. */
+	#[TestWith([true])]
+	#[TestWith([false])]
+	public function testARetryWithTheFailedEnvelopeGetsTheSameArguments(bool $takesLock): void
+	{
+		$bus = self::$kernel->getContainer()->get('bus');
+		ListedHandlers::$handlers = [self::takers()[0]];
+		$passed = $bus->dispatch(new stdClass(), [new LockStamp('sender')])->last(HandledStamp::class)->getResult();
+		$seen = [];
+		$fail = static function (array $arguments) use (&$seen): never {
+			$seen[] = array_map(fn ($one) => $one instanceof MessageLock ? $one->name : $one, $arguments);
+			throw new RuntimeException();
+		};
+		ListedHandlers::$handlers = [$takesLock
+			? fn ($message, ...$arguments) => $fail($arguments)
+			: fn ($message, ?Closure $none = null) => $fail(array_slice(func_get_args(), 1))];
+		$arguments = $takesLock ? [$passed, 'a'] : [null, $passed];
+		$envelope = new Envelope(new stdClass(), [new LockStamp('own'), new HandlerArgumentsStamp($arguments)]);
+		foreach (range(1, 3) as $_) {
+			try {
+				$bus->dispatch($envelope);
+			} catch (HandlerFailedException $failure) {
+				$envelope = $failure->getEnvelope();
+			}
+		}
+		$this->assertSame(array_fill(0, 3, $takesLock ? ['own', 'sender', 'a'] : [null, 'sender']), $seen);
 	}
 
 	public function testAFailingHandlerRunsOnceAndStopsNoOther(): void
