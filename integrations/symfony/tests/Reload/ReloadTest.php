@@ -54,6 +54,18 @@ final class ReloadTest extends ShapesTestCase
 		$this->assertSame([], $shop->entities->getUnitOfWork()->getScheduledEntityUpdates());
 	}
 
+	public function testASmallSelectLimitOfMySqlHidesNoRow(): void
+	{
+		$shop = $this->shop('mysql');
+		$shop->db->executeStatement('SET sql_select_limit = 1');
+		$find = static fn (int $id) => $shop->entities->find(App\Entity\Counter::class, $id);
+		$counters = [$find(1), $find(2)];
+		$shop->other->exec('UPDATE counters SET n = 5');
+		self::send($shop);
+		$this->assertSame([true, true], array_map($shop->entities->contains(...), $counters));
+		$this->assertSame([5, 5], array_column($counters, 'n'));
+	}
+
 	public function testAReadonlyPropertyStays(): void
 	{
 		$shop = $this->shapes();
