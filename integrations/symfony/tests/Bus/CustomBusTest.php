@@ -91,7 +91,9 @@ final class CustomBusKernel extends Kernel implements CompilerPassInterface
 			$container->register('handlers', HandlersLocator::class)
 				->setArguments([['*' => [new Definition(CustomBusHandler::class)]]]);
 			if ($isByHand) {
-				$container->register('messenger.default_bus', MessageBus::class)->addTag('messenger.bus')->addArgument([
+				// Symfony 8.2 only finds the default bus if it is an alias.
+				$container->setAlias('messenger.default_bus', 'by_hand');
+				$container->register('by_hand', MessageBus::class)->addTag('messenger.bus')->addArgument([
 					new Reference('redislock.messenger_middleware'),
 					new Definition(HandleMessageMiddleware::class, [new Reference('handlers')]),
 				]);

@@ -145,6 +145,7 @@ final class OperationsTest extends TestCase
 		$this->assertSame([[0, 0], [1, 1]], $this->loseAtEachHook($send, $state));
 	}
 
+	#[Group('notifier')]
 	public function testANotificationOnSeveralChannels(): void
 	{
 		$this->listen(SentMessageEvent::class, $this->note(...));

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Guide;
 
 use DateTimeImmutable;
+use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
 use Symfony\Component\Messenger\Message\RedispatchMessage;
 use Symfony\Component\Scheduler\Generator\MessageContext;
@@ -13,6 +14,7 @@ use Symfony\Component\Scheduler\Schedule;
 use Symfony\Component\Scheduler\Trigger\CallbackMessageProvider;
 
 /** The schedule of docs/symfony/messages.md. DocsTest compares the page with this file. */
+#[Group('scheduler')]
 final class ScheduleTest extends TestCase
 {
 	public function testEachRunSendsItsOwnDayToTheQueue(): void

@@ -61,6 +61,7 @@ final class FencedInApplicationTest extends FenceTestCase
 		$this->assertSame([11, 2], $this->app->counters());
 	}
 
+	#[Group('scheduler')]
 	public function testAScheduledTaskRunsAgainInTheWorkerThatWasOvertaken(): void
 	{
 		$this->start();

@@ -25,6 +25,7 @@ final class RunInBusTransactionTest extends FenceTestCase
 
 	private Shop $app;
 
+	#[Group('scheduler')]
 	public function testAScheduledTaskRuns(): void
 	{
 		$this->app = $this->shop('sqlite', self::SETTINGS);

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Locks;
 
 use DateTimeImmutable;
+use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Client;
 use RedisLock\Symfony\LockFactory;
@@ -47,6 +48,7 @@ final class AutoReleaseTest extends TestCase
 		}
 	}
 
+	#[Group('scheduler')]
 	public function testTheSchedulerTakesOverAHeldLockWithoutAGap(): void
 	{
 		$this->assertTrue(($lock = $this->factory->createLock('schedule'))->acquire());

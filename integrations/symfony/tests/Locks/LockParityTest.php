@@ -128,6 +128,7 @@ final class LockParityTest extends TestCase
 
 	/** The standby worker always polls first, so it takes over whenever a lease ends. */
 	#[DataProvider('stores')]
+	#[Group('scheduler')]
 	public function testSchedulerRunsEachTaskOnce($factory): void
 	{
 		$redis = Redis::shared()->predis();

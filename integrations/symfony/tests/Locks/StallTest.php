@@ -223,6 +223,7 @@ final class StallTest extends TestCase
 	}
 
 	#[Group('since-symfony-7')]
+	#[Group('scheduler')]
 	public function testAReleaseAfterFinishedWorkIsLoggedAndNotThrown(): void
 	{
 		$redis = new Redis();

@@ -35,6 +35,7 @@ final class TaskLeaseTest extends TestCase
 
 	#[Group('with-the-extension')]
 	#[Group('since-symfony-7')]
+	#[Group('scheduler')]
 	public function testALockLastsAsLongAsItsProcess(): void
 	{
 		$client = Redis::shared()->client(10.0);
@@ -69,6 +70,7 @@ final class TaskLeaseTest extends TestCase
 		$this->assertFalse($client->inspect('command')['held']);
 	}
 
+	#[Group('scheduler')]
 	public function testOnlyTheLocksOfTasksChange(): void
 	{
 		$app = new App(Redis::shared(), ['redislock' => ['task_lease' => 60, 'timeout' => 10]]);
@@ -96,6 +98,7 @@ final class TaskLeaseTest extends TestCase
 	}
 
 	#[Group('with-the-extension')]
+	#[Group('scheduler')]
 	public function testOnAQuorum(): void
 	{
 		$nodes = [new Redis(), new Redis(), new Redis()];
@@ -113,6 +116,7 @@ final class TaskLeaseTest extends TestCase
 
 	#[Group('with-the-extension')]
 	#[Group('since-symfony-7')]
+	#[Group('scheduler')]
 	public function testACommandWithADecoratedFactoryIsReported(): void
 	{
 		Scene::forgetReports();

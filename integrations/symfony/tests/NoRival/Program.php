@@ -9,6 +9,7 @@ use Random\Randomizer;
 use RedisLock\Symfony\Tests\NoRival\NoLock\FormSteps;
 use RedisLock\Symfony\Tests\NoRival\NoLock\MessageSteps;
 use Stringable;
+use Symfony\Component\Scheduler\Schedule;
 
 /** A random program of everyday steps, which depends only on its seed. */
 final class Program implements Stringable
@@ -65,6 +66,9 @@ final class Program implements Stringable
 	{
 		$this->random = new Randomizer(new Mt19937($seed));
 		$starts = $takesLock ? self::STARTS : self::STARTS_WITHOUT_LOCK;
+		if (!class_exists(Schedule::class)) {
+			$starts = array_values(array_diff($starts, ['scheduled', 'scheduledRun']));
+		}
 		$this->start = $starts[$seed % count($starts)];
 		$this->bus = $this->pick(['plain', 'transactional']);
 		if ($takesLock) {

@@ -13,3 +13,8 @@ if (!is_dir("$folder/Lock/Tests")) {
 $loader = require dirname((new ReflectionClass(Composer\Autoload\ClassLoader::class))->getFileName(), 2) . '/autoload.php';
 $loader->addPsr4('Symfony\\Component\\Lock\\Tests\\', "$folder/Lock/Tests");
 $loader->addPsr4('Symfony\\Component\\Semaphore\\', "$folder/Semaphore", true);
+// Since 8.2, this class is in the package, under another name.
+$before = 'Symfony\Component\Lock\Tests\Store\AbstractStoreTestCase';
+if (!class_exists($before)) {
+	class_alias('Symfony\Component\Lock\Test\AbstractStoreTestCase', $before);
+}

@@ -75,12 +75,17 @@ final class MatrixTest extends TestCase
 	/** @return iterable<string, array{string, string, string}> */
 	public static function remedies(): iterable
 	{
-		yield 'a new store' => ['task_lease', 'another store', 'switch framework.lock to redislock with migrate_from'];
-		yield 'the end of a switch' => ['task_lease', 'migrate_from', 'Keep migrate_from until'];
-		yield 'a single store' => ['task_lease', 'a combined store', 'stop the old workers before'];
-		yield 'a store for a DSN' => ['hand_over', 'an own DSN', "the resource's current servers and prefix"];
-		yield 'a store for a client' => ['max_wait', 'a client as the resource', 'pass it the same Client'];
-		yield 'a switch' => ['messenger.enabled', 'a variable', 'Write true in the configuration to keep these locks'];
+		$switch = 'switch framework.lock to redislock with migrate_from';
+		$remedies = [
+			'a new store' => ['task_lease', 'another store', $switch],
+			'the end of a switch' => ['task_lease', 'migrate_from', 'Keep migrate_from until'],
+			'a single store' => ['task_lease', 'a combined store', 'stop the old workers before'],
+			'a store for a DSN' => ['hand_over', 'an own DSN', "the resource's current servers and prefix"],
+			'a store for a client' => ['max_wait', 'a client as the resource', 'pass it the same Client'],
+			'a switch' => ['messenger.enabled', 'a variable', 'Write true in the configuration to keep these locks'],
+		];
+		// A row is null if it does not apply to the installed packages.
+		yield from array_filter($remedies, static fn (array $one): bool => self::table()[$one[0]][$one[1]] !== null);
 		if (extension_loaded('redislock')) {
 			yield 'the servers' => ['dsn', 'an own client', "Set redislock.dsn to the client's servers"];
 			yield 'the recorded IDs' => ['fence_by_prefix', 'an own client', 'Let that work finish first'];

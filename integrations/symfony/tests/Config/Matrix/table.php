@@ -41,6 +41,8 @@ spl_autoload_register(static function (string $class): void {
 });
 
 $ifExtension = fn (Row $row) => extension_loaded('redislock') ? $row : null;
+// Symfony 8.2 reads the variable of an "enabled" option itself, when it compiles the container.
+$before82 = fn (Row $row) => class_exists('Symfony\Component\Lock\LockBundle') ? null : $row;
 $ifPolyfill = fn (Row $row) => extension_loaded('redislock') ? null : $row;
 
 // Configurations.
@@ -368,11 +370,11 @@ $table = [
 
 	'session.enabled' => [
 		'a session' => Row::applied($session([]), $keys(fn ($scene) => $scene->session(), '*session*')),
-		'a variable' => Row::reported(
+		'a variable' => $before82(Row::reported(
 			$session(['enabled' => '%env(bool:MATRIX)%']),
 			$variable('0', $warmUp),
 			'session.enabled counts as true',
-		),
+		)),
 	],
 	'session.ttl' => [
 		'a session' => $ifExtension(Row::applied($session(['ttl' => 20], $connection), function (Scene $scene) {
@@ -387,8 +389,9 @@ $table = [
 	],
 	'session.wait' => ['a session' => Row::refused($session(['wait' => 0.1]), $secondRequest = function (Scene $scene) {
 		$first = $scene->session();
-		$scene->services->get('kernel')->reboot(null);
-		$second = $scene->services->get('kernel')->getContainer()->get('sessions');
+		$kernel = $scene->services->get('kernel');
+		$kernel->reboot(null);
+		$second = $kernel->getContainer()->get('sessions');
 		$second->open('', 'name');
 		$second->read('visitor');
 	}, 'after 0.1 s')],
@@ -417,11 +420,11 @@ $table = [
 		'a known class' => Row::reported($disabled + $known(Simple::class), null, 'without its lock'),
 		'a stamp' => Row::logged($disabled, $handle(new Job(), new LockStamp('a')), 'without its'),
 		'no locked message' => Row::applied($disabled, $handle(new Job()), null),
-		'a variable' => Row::reported(
+		'a variable' => $before82(Row::reported(
 			$messenger(['enabled' => '%env(bool:MATRIX)%']),
 			$variable('0', $warmUp),
 			'messenger.enabled counts as true',
-		),
+		)),
 	],
 	'messenger.ttl' => [
 		'a message' =>
@@ -705,5 +708,10 @@ $table['LockStamp(ttl)']['the sender of a second stamp'] =
 	Row::refused([], $send(new Job(), Shop::stamp('a'), new LockStamp('a')), 'option ttl is ignored');
 $table['LockStamp(name)']['the sender of two stamps'] =
 	Row::refused([], $send(new Job(), new LockStamp('a'), new LockStamp('b')), 'only the last');
+
+if (!class_exists(Checkpoint::class)) {
+	$withoutTask = fn (?Row $row) => in_array($row?->action, [$task, $tracedTask, $lastingTask], true) ? null : $row;
+	$table['task_lease'] = array_map($withoutTask, $table['task_lease']);
+}
 
 return $table;

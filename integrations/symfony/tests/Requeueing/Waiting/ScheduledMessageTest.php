@@ -7,6 +7,7 @@ namespace RedisLock\Symfony\Tests\Requeueing\Waiting;
 use Closure;
 use DomainException;
 use Fiber;
+use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\LockStamp;
@@ -26,6 +27,7 @@ use Symfony\Component\Scheduler\Schedule;
 use Symfony\Component\Scheduler\Trigger\CallbackMessageProvider;
 
 /** A Scheduler message whose lock is busy runs later, and on one server only. */
+#[Group('scheduler')]
 final class ScheduledMessageTest extends WaitingTestCase
 {
 	/** @var list<string> */
