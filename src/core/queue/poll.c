@@ -75,6 +75,15 @@ static rl_request_outcome read_poke(const rl_reply *reply, int64_t *left_ms)
 	return reserved == 1 ? RL_REQUEST_YES : RL_REQUEST_NO;
 }
 
+static void observe_poke(const rl_request *request, const rl_reply *reply)
+{
+	rl_poll *poll = &((rl_scheduled *) request->subject)->poll;
+
+	if (poll->eager) {
+		poll->sighting = rl_wait_read_sighting(reply);
+	}
+}
+
 static void build_inspect(const rl_call *call, const rl_request *request, rl_command *command)
 {
 	(void) call;
@@ -101,7 +110,7 @@ static rl_request_outcome read_inspect(const rl_reply *reply, int64_t *left_ms)
  * For both kinds, YES means that the lock is free or reserved. A poke also announces the waiter, so it is only used on
  * servers that have a wait list.
  */
-static const rl_request_kind pokes = {.build = build_poke, .read = read_poke};
+static const rl_request_kind pokes = {.build = build_poke, .read = read_poke, .observe = observe_poke};
 static const rl_request_kind inspections = {.build = build_inspect, .read = read_inspect, .advisory = true};
 
 /* Collects the waiters that are due and can share a batch, beginning with those that have waited longest. */
@@ -147,7 +156,7 @@ static bool deliver(rl_polls *polls, const rl_request *request, int64_t moment)
 	poll->left_ms = request->value;
 	poll->answered_at = moment;
 	poll->due_at = INT64_MAX;
-	return !held;
+	return !held || poll->eager;
 }
 
 /* Whether the request's server is silent. Its waiters then wait for the shared probe, which does not block the loop. */

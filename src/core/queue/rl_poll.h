@@ -10,8 +10,8 @@
 #include "../lock/rl_keys.h"
 
 /*
- * Above this many lock names, waiting fibers poll in one batch. Otherwise each fiber polls alone, which is more
- * punctual.
+ * Above this many lock names, waiting fibers poll in one batch. Otherwise a fiber polls alone, which is more
+ * punctual, unless it has to poll often behind the clients of another library.
  */
 enum {
 	RL_POLL_CROWD = 16
