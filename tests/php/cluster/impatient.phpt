@@ -1,0 +1,63 @@
+--TEST--
+An acquire with a retry_for of 0 waits for a slot that moves, and passes dead nodes, but not a master that is down
+--EXTENSIONS--
+redislock
+--SKIPIF--
+<?php require __DIR__ . '/../include/skipif_slow.inc'; ?>
+--FILE--
+<?php
+require __DIR__ . '/../include/cluster.inc';
+require __DIR__ . '/../include/process.inc';
+
+$cluster = new Cluster();
+$cluster->setNodeTimeout(600000);
+$name = $cluster->nameOn($cluster->nodes[0]);
+$key = lock_key($name);
+$cluster->moveSlot($key, before: function () use ($cluster, $name): void {
+	$began = hrtime(true);
+	$lock = $cluster->client(timeout: 0.5, retryFor: 0.0)->lock($name);
+	throws(RedisLock\ServerException::class, fn () => $lock->acquire(), 'the slot stays open', 'TRYAGAIN');
+	check(hrtime(true) - $began > 0.9e9, 'the acquire uses its time limit');
+});
+
+// With this timeout, a call that uses its time limit would outlast the test.
+$client = new RedisLock\Client($cluster->seededDsn(), prefix(), timeout: 3000.0, retryFor: 0.0);
+$lock = $client->lock($name, 3600.0);
+check($lock->acquire() > 0, 'the slot has moved');
+
+// A planned failover closes the connections of waiters, although nothing has failed.
+$waiter = new Worker(<<<'PHP'
+	$lock = (new RedisLock\Client($argument[0], $argument[1], timeout: 3000.0, retryFor: 0.0))->lock($argument[2]);
+	tell($lock->acquire(3000.0) > 0 && $lock->release());
+	PHP, [$cluster->seededDsn(), prefix(), $name]);
+$blocked = fn () => preg_match('/^id=(\d+) .* flags=b /m', $cluster->connect($key)->must('CLIENT', 'LIST'), $found) ? $found[1] : null;
+wait_until($blocked, 'the worker waits');
+$cluster->moveSlot($key);
+foreach (['first', 'second'] as $time) {
+	$cluster->connect($key)->must('CLIENT', 'KILL', 'ID', wait_until($blocked, "it waits before the $time cut"));
+}
+wait_until($blocked, 'it waits again');
+$lock->release();
+same(true, $waiter->hear(), 'a waiter outlasts a move and two closed connections');
+
+$master = $cluster->owner($key);
+[$survivor, $other] = array_values(array_filter($cluster->nodes, fn (RedisServer $node) => $node !== $master));
+$elsewhere = $cluster->nameOn($survivor);
+$master->kill();
+throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(3000.0), 'its master is down');
+$set = $client->locks([$name, "{{$key}}b", "{{$key}}c"]);
+throws(RedisLock\ConnectionException::class, fn () => $set->acquire(3000.0), 'the same for a set');
+
+$other->kill();
+$found = 0;
+// Each DSN has its own record of the nodes, and begins with a random one.
+foreach (range(3000, 3019) as $timeout) {
+	$new = (new RedisLock\Client($cluster->seededDsn(query: "timeout=$timeout"), prefix(), retryFor: 0.0))->lock($elsewhere);
+	$found += $new->acquire() > 0 && $new->release();
+}
+same(20, $found, 'new clients pass two dead nodes');
+$survivor->kill();
+throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(3000.0), 'all nodes are down');
+done();
+--EXPECT--
+8 checks passed
