@@ -76,6 +76,15 @@ if (!scripts_ignore_min_replicas()) {
 	$replicas = [$replicate($master), $replicate($master)];
 	$follow('two replicas', [$master, ...$replicas], ['min-replicas'], [], fn () => $lose($replicas[0], 1));
 
+	$second = $start(['cluster-enabled' => 'yes']);
+	$second->connect()->must('CLUSTER', 'MEET', '127.0.0.1', $node->port, $node->busPort);
+	$id = $node->connect()->must('CLUSTER', 'MYID');
+	wait_until(fn () => $second->connect()->command('CLUSTER', 'REPLICATE', $id) === 'OK', 'the replica knows its master');
+	// A node only names a replica that has received something.
+	$named = fn () => $node->connect()->must('SET', 'a', 1) && count($node->connect()->must('CLUSTER', 'SLOTS')[0]) > 3;
+	wait_until($named, 'the replica is named');
+	$follow('a cluster with a replica', [$node, $second], ['failover-slow'], ['min-replicas']);
+
 	// A new setting in a remedy needs a scene above.
 	$source = implode(array_map(file_get_contents(...), glob(tool_classes() . '/Doctor/*.php')));
 	preg_match_all("/Finding::configure\\(\\s*'?([\\w-]*)/", $source, $settings);
