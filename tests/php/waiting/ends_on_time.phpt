@@ -29,7 +29,7 @@ $worker = new Worker($code, $queue->server->dsn());
 same('ready', $worker->hear(), 'connected');
 // Commands: one try, BLPOP, one last try, one to leave; for the long one a poke a second (the first one twice, for NOSCRIPT).
 foreach ([[0.05, 4], [0.7, 4], [4.0, 13]] as [$wait, $most]) {
-	// The polyfill leaves with a script, which it may have to send twice, and a PING.
+	// The polyfill leaves with a script, which it may have to send twice, and a TIME.
 	$most += on_polyfill() ? 2 : 0;
 	$queue->redis->must('CONFIG', 'RESETSTAT');
 	$got = $worker->ask($wait);
