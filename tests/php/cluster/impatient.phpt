@@ -30,7 +30,8 @@ $waiter = new Worker(<<<'PHP'
 	$lock = (new RedisLock\Client($argument[0], $argument[1], timeout: 3000.0, retryFor: 0.0))->lock($argument[2]);
 	tell($lock->acquire(3000.0) > 0 && $lock->release());
 	PHP, [$cluster->seededDsn(), prefix(), $name]);
-$blocked = fn () => preg_match('/^id=(\d+) .* flags=b /m', $cluster->connect($key)->must('CLIENT', 'LIST'), $found) ? $found[1] : null;
+$clients = fn () => $cluster->connect($key)->must('CLIENT', 'LIST');
+$blocked = fn () => preg_match('/^id=(\d+) .* flags=b /m', $clients(), $found) ? $found[1] : null;
 wait_until($blocked, 'the worker waits');
 $cluster->moveSlot($key);
 foreach (['first', 'second'] as $time) {
@@ -52,7 +53,8 @@ $other->kill();
 $found = 0;
 // Each DSN has its own record of the nodes, and begins with a random one.
 foreach (range(3000, 3019) as $timeout) {
-	$new = (new RedisLock\Client($cluster->seededDsn(query: "timeout=$timeout"), prefix(), retryFor: 0.0))->lock($elsewhere);
+	$dsn = $cluster->seededDsn(query: "timeout=$timeout");
+	$new = (new RedisLock\Client($dsn, prefix(), retryFor: 0.0))->lock($elsewhere);
 	$found += $new->acquire() > 0 && $new->release();
 }
 same(20, $found, 'new clients pass two dead nodes');

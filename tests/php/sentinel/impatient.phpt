@@ -23,7 +23,7 @@ $master->kill();
 throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(), 'without a wait');
 throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(3000.0), 'with a wait');
 $patient = $watched->client(timeout: 0.5, retryFor: 0.1)->lock('patient', 3600.0);
-$calls = ['renew' => $held->renew(...), 'release' => $held->release(...), 'another retry_for' => $patient->acquire(...)];
+$calls = ['renew' => $held->renew(...), 'release' => $held->release(...), 'retry_for=0.1' => $patient->acquire(...)];
 foreach ($calls as $what => $call) {
 	$began = hrtime(true);
 	throws(RedisLock\FailureException::class, $call, $what);
@@ -31,7 +31,7 @@ foreach ($calls as $what => $call) {
 }
 
 $watched->waitReplaced($master);
-$named = fn (RedisServer $sentinel) => $sentinel->connect()->must('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', Watched::NAME)[1];
+$named = fn (RedisServer $one) => $one->connect()->must('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', Watched::NAME)[1];
 wait_until(fn () => !in_array($master->port, array_map($named, $watched->sentinels)), 'all sentinels know');
 foreach ($watched->sentinels as $sentinel) {
 	// As after a restart, the connections to the sentinels are stale too. Those between them have names.
@@ -45,7 +45,7 @@ $watched->master()->kill();
 array_map(fn (RedisServer $sentinel) => $sentinel->kill(), $watched->sentinels);
 throws(RedisLock\ConnectionException::class, fn () => $lock->acquire(3000.0), 'the sentinels are down too');
 $replicated = new RedisLock\Client($master->tcpDsn(path: '/?replicas=1'), prefix(), timeout: 3000.0, retryFor: 0.0);
-throws(RedisLock\ConnectionException::class, fn () => $replicated->lock('page')->acquire(3000.0), 'replicas without Sentinel');
+throws(RedisLock\ConnectionException::class, fn () => $replicated->lock('page')->acquire(3000.0), 'only replicas');
 done();
 --EXPECT--
 12 checks passed

@@ -79,7 +79,8 @@ if (!scripts_ignore_min_replicas()) {
 	$second = $start(['cluster-enabled' => 'yes']);
 	$second->connect()->must('CLUSTER', 'MEET', '127.0.0.1', $node->port, $node->busPort);
 	$id = $node->connect()->must('CLUSTER', 'MYID');
-	wait_until(fn () => $second->connect()->command('CLUSTER', 'REPLICATE', $id) === 'OK', 'the replica knows its master');
+	$replicates = fn () => $second->connect()->command('CLUSTER', 'REPLICATE', $id) === 'OK';
+	wait_until($replicates, 'the replica knows its master');
 	// A node only names a replica that has received something.
 	$named = fn () => $node->connect()->must('SET', 'a', 1) && count($node->connect()->must('CLUSTER', 'SLOTS')[0]) > 3;
 	wait_until($named, 'the replica is named');
