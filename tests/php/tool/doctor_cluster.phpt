@@ -43,7 +43,7 @@ same([], doctor([], $environment)['all'], 'the remedy is enough');
 
 // The rights. ACL SETUSER is for one node, as everybody learns once.
 $commands = [
-	'asking', 'blpop', 'cluster|slots', 'del', 'eval', 'evalsha', 'exists', 'get', 'incr', 'llen', 'lpop', 'lpush', 'lrange', 'ltrim', 'pexpire', 'pexpireat', 'pttl', 'rpush', 'set', 'time',
+	'asking', 'blpop', 'cluster|slots', 'del', 'eval', 'evalsha', 'exists', 'get', 'incr', 'info', 'llen', 'lpop', 'lpush', 'lrange', 'ltrim', 'pexpire', 'pexpireat', 'pttl', 'rpush', 'set', 'time',
 	'zadd', 'zcard', 'zrange', 'zrem', 'zremrangebyscore', 'zscore',
 ];
 $user = function (RedisServer $node, array $commands): void {
