@@ -28,8 +28,10 @@ foreach (['TLSv1.2', 'TLSv1.3'] as $version) {
 	replace_certificate($redis = $server->connect(), $ca->homemade('/CN=elsewhere.example'));
 	$redis->must('CLIENT', 'KILL', 'TYPE', 'normal');
 	check($lock($client($server, $lenient + ['verify_peer_name' => 0])), "$version: another name, unchecked");
-	$refused($client($server, $lenient), "$version: another name", 'mismatch', 'verify_peer_name=0');
+	// The polyfill only notices the closed connection after it has sent its command.
+	throws(RedisLock\FailureException::class, fn () => $lock($worker), "$version: the worker's next connection");
+	$refused($worker, "$version: another name", 'mismatch', 'verify_peer_name=0');
 }
 done();
 --EXPECT--
-12 checks passed
+14 checks passed

@@ -47,11 +47,13 @@ $table = [
 	'another authority with the same subject' => [$stranger->issue("IP:$ip", subject: 'a stranger'), [], [$ip, '*']],
 ];
 
-$server = tls_server($ca->issue("IP:$ip"), $ca, ['tls-session-caching' => 'no']);
+$server = tls_server($ca->issue("IP:$ip"), $ca, ['tls-session-caching' => 'no', 'databases' => '100']);
 $redis = $server->connect();
+$database = 0;
 foreach ($table as $what => [$certificate, $accepted, $refused]) {
 	replace_certificate($redis, $certificate);
-	$redis->must('CLIENT', 'KILL', 'TYPE', 'normal');
+	// Another database needs another connection, and so gets the new certificate.
+	$database++;
 	$ours = $phps = [];
 	foreach ([...$accepted, ...$refused] as $name) {
 		$options = ['allow_self_signed' => 1, 'cafile' => $ca->file] + match ($name) {
@@ -64,7 +66,7 @@ foreach ($table as $what => [$certificate, $accepted, $refused]) {
 			$phps[] = $name;
 		}
 		try {
-			$client = new RedisLock\Client(tls_dsn($server, $options), 'test:', 20.0, 20.0);
+			$client = new RedisLock\Client(tls_dsn($server, $options + ['db' => $database]), 'test:', 20.0, 20.0);
 			$ours[] = $client->lock('job', 60.0)->synchronized(fn () => $name);
 		} catch (RedisLock\ConnectionException) {
 			continue;

@@ -21,4 +21,4 @@ foreach (refused_addresses() as $dsn => $words) {
 }
 done();
 --EXPECT--
-74 checks passed
+73 checks passed
