@@ -148,7 +148,7 @@ same(404, post('/customers/99/waive'), 'the controller with an unknown customer'
 $lock = service(Client::class)->lock('customer:25', 3600);
 check($lock->acquire() !== null, 'another holder gets the lock');
 same(409, post('/customers/25/waive'), 'the controller while the lock is held');
-check(in_array(post('/customers/025/waive'), [404, 409], true), 'another spelling of the ID does not get past the lock');
+check(in_array(post('/customers/025/waive'), [404, 409], true), 'another spelling of the ID is refused too');
 bill(25, 'held');
 attempt();
 same(200, post('/payments', ['id' => 'held', 'customer' => '25'] + $payment), 'a payment needs no lock');

@@ -71,7 +71,7 @@ final class Kernel extends BaseKernel
 			'scheduler' => false,
 			'cache' => ['pools' => ['doctrine_pool' => ['adapter' => 'cache.adapter.filesystem']]],
 			'messenger' => !$hasBus ? false : [
-				'buses' => ['bus' => $this->environment === 'prefixed' ? ['middleware' => ['doctrine_transaction']] : []],
+				'buses' => ['bus' => ['middleware' => $this->environment === 'prefixed' ? ['doctrine_transaction'] : []]],
 				'failure_transport' => 'failed',
 				'transports' => [
 					'async' => [
