@@ -215,8 +215,8 @@ final class Lease
 			return $doubt;
 		}
 		// A restored lease may be nearly over, and attach() only gets what is left of it.
-		if ($restored !== null && $this->hasTimeForCall() && !$this->client->renew($this->name, $restored, $this->ttl)) {
-			$restored = null;
+		if ($restored !== null && $this->hasTimeForCall()) {
+			$restored = $this->client->renew($this->name, $restored, $this->ttl) ? $restored : null;
 		}
 		if (!$this->hasTimeForCall()) {
 			return $tooLate;

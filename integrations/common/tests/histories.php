@@ -9,6 +9,7 @@
 declare(strict_types=1);
 
 use RedisLock\Client;
+use RedisLock\Common\Retry\Patience;
 use RedisLock\Common\Retry\Retry;
 
 require __DIR__ . '/work.inc';
@@ -167,7 +168,7 @@ function same_outcomes(): iterable
 		'release --token' => static fn (History $h) => $h->cli('release', '--token', (string) $h->token()),
 		'forceRelease()' => static fn (History $h) => $h->client->forceRelease($h->name),
 		"a framework's forced release" => static fn (History $h) =>
-			(new Retry(static fn () => 0.0))->forceRelease($h->client, $h->name),
+			(new Retry(static fn () => new Patience(0.0, 0.0, 0.0)))->forceRelease($h->client, $h->name),
 	];
 	foreach ($operators as $how => $operator) {
 		yield "$how, nearly a day ago, with a short retention" => new Row(static function (History $h) use ($operator) {

@@ -50,7 +50,8 @@ foreach ($tools as $name => $tool) {
 }
 is_terminated($evicted, 'INFO shows evictions', 'Redis has evicted keys, so');
 is_terminated($onQuorum, 'no node of a quorum answers', 'did not answer in time');
-$asked = fn (FaultProxy $proxy) => count(array_filter($proxy->log(), fn ($entry) => str_contains($entry['words'][1] ?? '', 'stats')));
+$asked = fn (FaultProxy $proxy) =>
+	count(array_filter($proxy->log(), fn ($entry) => str_contains($entry['words'][1] ?? '', 'stats')));
 same([1, 1], [$asked($silent), array_sum(array_map($asked, $nodes))], 'the job only waits for one timeout');
 $needless->until('so it was acquired again', 2);
 $needless->type("3\n");

@@ -179,7 +179,7 @@ final class Retry
 				return;
 			}
 		} catch (ServerException | ValueError) {
-			// The key holds something that is no owner token, or Redis refuses to attach. This call still leaves a trace.
+			// The key holds something that is no owner token, or Redis refuses to attach. This leaves a trace too.
 		}
 		$client->forceRelease($name);
 	}
