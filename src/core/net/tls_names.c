@@ -8,12 +8,12 @@
 #ifdef REDISLOCK_TLS
 
 /* First, because OpenSSL has to take back what the headers of Windows define. */
-#include "rl_socket.h"
+# include "rl_socket.h"
 
-#include "rl_tls_private.h"
+# include "rl_tls_private.h"
 
-#include <openssl/x509v3.h>
-#include <string.h>
+# include <openssl/x509v3.h>
+# include <string.h>
 
 typedef struct {
 	const char *start;
@@ -61,8 +61,7 @@ static bool matches(span pattern, span name)
 		return pattern.length == name.length && is_same(pattern.start, name.start, name.length);
 	}
 	tail = pattern.length - head - 1;
-	return head + tail <= name.length
-		&& is_same(pattern.start, name.start, head)
+	return head + tail <= name.length && is_same(pattern.start, name.start, head)
 		&& is_same(pattern.start + head + 1, name.start + name.length - tail, tail)
 		&& memchr(name.start + head, '.', name.length - head - tail) == NULL;
 }

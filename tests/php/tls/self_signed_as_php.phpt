@@ -24,7 +24,7 @@ $table = [
 	'an address as a DNS name' => [$own('/CN=redis', "DNS:$ip"), [$ip], ['127.0.0.2']],
 	'a common name beside DNS names' => [$own("/CN=$ip", 'DNS:a.test,DNS:B.test'), ['a.test', 'b.TEST'], [$ip, 'test']],
 	'a common name beside a URI' => [$own("/CN=$ip", 'URI:redis://a.test'), ['*'], [$ip]],
-	'a common name beside a service' => [$own("/CN=$ip", 'otherName:1.3.6.1.5.5.7.8.7;IA5:_redis.a.test'), ['*'], [$ip]],
+	'a common name beside SRV' => [$own("/CN=$ip", 'otherName:1.3.6.1.5.5.7.8.7;IA5:_redis.a.test'), ['*'], [$ip]],
 	'two common names' => [$own("/CN=first/CN=$ip/CN=third"), ['first'], [$ip, 'third']],
 	'no name' => [$own('/O=redis'), ['*'], [$ip, 'redis']],
 	'other kinds of name' => [$own('/O=redis', 'URI:a.test,email:b.test'), [], ['a.test', 'b.test']],
@@ -32,7 +32,7 @@ $table = [
 	'a common name with a final dot' => [$own('/CN=a.test.'), [], ['a.test']],
 	'a wildcard' => [$own('/CN=*.local'), ['a.local'], ['local', 'a.b.local', 'a.local.test']],
 	'only a wildcard' => [$own('/CN=*'), ['redis'], [$ip, 'a.test']],
-	'a wildcard in a label' => [$own('/O=redis', 'DNS:re*is.test'), ['redis.test', 'reis.test'], ['ris.test', 'r.test']],
+	'a partial wildcard' => [$own('/O=redis', 'DNS:re*is.test'), ['redis.test', 'reis.test'], ['ris.test', 'r.test']],
 	'misplaced wildcards' => [$own('/CN=*.*.test', 'DNS:a.*.test'), [], ['a.b.test']],
 	// The DNS name is "a.test\0.x".
 	'a NUL in a name' => [$own('/O=redis', 'DER:300b8209612e74657374002e78'), ['*'], ['a.test']],

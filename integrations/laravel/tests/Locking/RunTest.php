@@ -208,7 +208,7 @@ final class RunTest extends RunTestCase
 	{
 		$this->useDatabase('pgsql');
 		config(['redislock.fence_connections' => ['main', 'second']]);
-		$import = static fn (Fenced $lock) => DB::connection('second')->transaction(fn () => $lock->run(self::add(...)));
+		$import = fn (Fenced $lock) => DB::connection('second')->transaction(fn () => $lock->run(self::add(...)));
 		$this->assertThrows(fn () => $import(Fenced::writes('a')), LogicException::class, 'fenceWrites([...])');
 		$this->assertSame(1, $import(Fenced::writes('a')->fenceWrites(['main'])));
 	}
