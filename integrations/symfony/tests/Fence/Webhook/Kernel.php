@@ -62,6 +62,7 @@ final class Kernel extends BaseKernel
 	private function configureContainer(ContainerConfigurator $container): void
 	{
 		$hasBus = in_array($this->environment, ['bus', 'guide', 'prefixed'], true);
+		$bus = $this->environment === 'prefixed' ? ['middleware' => ['doctrine_transaction']] : [];
 		$container->extension('framework', [
 			'secret' => 'test',
 			'test' => true,
@@ -71,7 +72,7 @@ final class Kernel extends BaseKernel
 			'scheduler' => false,
 			'cache' => ['pools' => ['doctrine_pool' => ['adapter' => 'cache.adapter.filesystem']]],
 			'messenger' => !$hasBus ? false : [
-				'buses' => ['bus' => ['middleware' => $this->environment === 'prefixed' ? ['doctrine_transaction'] : []]],
+				'buses' => ['bus' => $bus],
 				'failure_transport' => 'failed',
 				'transports' => [
 					'async' => [
