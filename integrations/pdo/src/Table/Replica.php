@@ -20,7 +20,7 @@ final class Replica
 		. 'can read old data';
 
 	public const REMEDY = 'connect your lock holders directly to the primary '
-		. 'database. See docs/reference/fenced-writes.md#clusters-and-proxies';
+		. 'database. See docs/operations/database.md#clusters-and-proxies';
 
 	private const WAIT_SECONDS = 5;
 
