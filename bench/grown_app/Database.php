@@ -16,6 +16,8 @@ final class Database
 
 	public const ORDERS = 2_900;
 
+	public const ENTRIES = 20_000;
+
 	private const TABLES = 1_730;
 
 	private const VIEWS = 430;
@@ -80,6 +82,9 @@ final class Database
 		$pdo->exec('CREATE INDEX items_order ON items (order_id)');
 		$pdo->exec('INSERT INTO orders SELECT seq, 0 FROM ' . $this->numbers(self::ORDERS));
 		$pdo->exec('INSERT INTO items SELECT id, id, 1 FROM orders');
+		$pdo->exec('CREATE TABLE entries (id INT PRIMARY KEY, cents INT, name CHAR(32), created_at TIMESTAMP)');
+		$pdo->exec("INSERT INTO entries SELECT seq, seq, MD5(CONCAT('', seq)), NOW() FROM "
+			. $this->numbers(self::ENTRIES));
 	}
 
 	/** Adds what the measured work never uses, until there is that many times the basic amount of it. */

@@ -68,6 +68,25 @@ final class Meter
 	}
 
 	/**
+	 * For work that is too large to repeat.
+	 *
+	 * @param Closure(int): mixed $work takes the size of its input
+	 * @return array<string, float> the cost in a new process, and the bytes that the work needs at its peak
+	 */
+	public function large(Closure $work, int $size): array
+	{
+		$file = getenv('BENCH_FOLDER') . '/bytes';
+		$this->inChild(static fn () => $work(2), 0, 1);
+		$costs = $this->inChild(static function () use ($work, $size, $file): void {
+			memory_reset_peak_usage();
+			$before = memory_get_usage();
+			$work($size);
+			file_put_contents($file, memory_get_peak_usage() - $before);
+		}, 0, 1);
+		return $costs + ['bytes' => (float) file_get_contents($file)];
+	}
+
+	/**
 	 * For cold.php. Prints the names of the requests. Then it answers each name in its input with two lines, which have
 	 * the times and the counts of one such request.
 	 *

@@ -8,6 +8,7 @@ namespace RedisLock\Bench\Grown;
 
 use Closure;
 use Illuminate\Contracts\Console\Kernel;
+use Illuminate\Contracts\Database\ModelIdentifier;
 use Illuminate\Contracts\Http\Kernel as HttpKernel;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Database\Eloquent\Model;
@@ -30,6 +31,10 @@ require __DIR__ . '/Database.php';
 require __DIR__ . '/Meter.php';
 
 final class Item extends Model
+{
+}
+
+final class Entry extends Model
 {
 }
 
@@ -81,6 +86,34 @@ final class Settle implements ShouldQueue
 	}
 }
 
+final class Count implements ShouldQueue
+{
+	use Queueable;
+
+	/** @var class-string<Fenced|WithoutOverlapping> */
+	public static string $lock;
+
+	public function __construct(public int $reads = 0, public int $writes = 0, public mixed $models = null)
+	{
+	}
+
+	/** @return list<object> */
+	public function middleware(): array
+	{
+		return [(new self::$lock('counter'))->expireAfter(300)];
+	}
+
+	public function handle(): void
+	{
+		for ($done = 0; $done < $this->reads; $done++) {
+			DB::table('counters')->where('id', 1)->first();
+		}
+		for ($done = 0; $done < $this->writes; $done++) {
+			DB::table('counters')->where('id', 1)->update(['n' => $done]);
+		}
+	}
+}
+
 function boot(Meter $meter): void
 {
 	$isControl = $meter->column === 'control';
@@ -104,10 +137,10 @@ function boot(Meter $meter): void
 	]);
 }
 
-function workOneJob(): void
+function workOneJob(string $queue): void
 {
 	$before = Settle::$done;
-	app('queue.worker')->runNextJob('database', 'default', new WorkerOptions(sleep: 0));
+	app('queue.worker')->runNextJob($queue, 'default', new WorkerOptions(sleep: 0));
 	if (Settle::$done === $before) {
 		throw new RuntimeException('No job has run');
 	}
@@ -121,6 +154,21 @@ function loadItems(): void
 		$first++;
 		DB::table('items')->whereIntegerInRaw('items.order_id', [$first, $first + 1, $first + 2])->get();
 	}
+}
+
+/**
+ * Leaves out the lock itself, by subtracting work that has 20 queries fewer.
+ *
+ * @param array<string, float> $short
+ * @param array<string, float> $long
+ * @return array<string, float>
+ */
+function perQuery(array $short, array $long): array
+{
+	foreach ($long as $unit => $cost) {
+		$long[$unit] = ($cost - $short[$unit]) / 20;
+	}
+	return $long;
 }
 
 $meter = new Meter();
@@ -149,25 +197,36 @@ if (getenv('BENCH_COLD')) {
 	]);
 }
 $post = $route(Order::settle(...));
-$job = static function (Closure $fenced) use ($meter, $isControl): array {
+$job = static function (Closure $fenced, string $queue = 'database') use ($meter, $isControl): array {
 	// The backlog's delay is long enough for any run, and must be within that of this job.
 	$lock = $isControl ? new WithoutOverlapping('7') : $fenced()->releaseAfter(1, 50_000);
 	$copies = static fn (int $count): array => array_fill(0, $count, new Settle(Order::query()->findOrFail(7), $lock));
-	return $meter->worker(workOneJob(...), static fn (int $count): mixed => app('queue')->bulk($copies($count)));
+	return $meter->worker(
+		static fn () => workOneJob($queue),
+		static fn (int $count): mixed => app('queue')->connection($queue)->bulk($copies($count)),
+	);
 };
 
-// The difference between work with two series of queries and with one leaves out the lock itself.
+Count::$lock = $isControl ? WithoutOverlapping::class : Fenced::class;
+$count = static fn (int $reads, int $writes): array =>
+	$meter->worker(static fn () => dispatch_sync(new Count($reads, $writes)));
+// The job holds the models as a queue does, so that only Laravel's restoring and our reload count.
+$carry = static fn (int $size): mixed =>
+	dispatch_sync(new Count(models: new ModelIdentifier(Entry::class, range(1, $size), [], 'main')));
+
 $short = $meter->worker(static fn () => $locked(loadItems(...)));
 $long = $meter->worker(static fn () => $locked(static fn () => array_map(loadItems(...), [1, 2])));
-$query = [];
-foreach ($long as $unit => $cost) {
-	$query[$unit] = ($cost - $short[$unit]) / 20;
-}
+$synchronous = $count(1, 1);
 echo json_encode([
 	'a job' => $job(static fn () => new Fenced('order:7')),
 	'a job with `writes()`' => $job(static fn () => Fenced::writes('order:7')),
+	'a job with `writes()` on the Redis queue' => $job(static fn () => Fenced::writes('order:7'), 'redis'),
+	'a synchronous job with one read and one write' => $synchronous,
+	'a further read' => perQuery($synchronous, $count(21, 1)),
+	'a further write' => perQuery($synchronous, $count(1, 21)),
+	'a synchronous job with 20,000 models' => $meter->large($carry, Database::ENTRIES),
 	'a route' => $meter->request($post),
 	'`run()`' => $meter->request(static fn () => $locked(Order::settle(...))),
 	'`once()` in `run()`' => $meter->request(static fn () => $locked($once)),
-	'a query with a new list of IDs' => $query,
+	'a query with a new list of IDs' => perQuery($short, $long),
 ]);

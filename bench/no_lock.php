@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-// For bench/fenced_job. Without arguments it runs itself under callgrind, once for each column, and compares.
+// For bench/no_lock. Without arguments it runs itself under callgrind, once for each column, and compares.
 
 namespace RedisLock\Bench;
 
@@ -16,12 +16,10 @@ use Illuminate\Foundation\Application;
 use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Http\Request;
 use Illuminate\Queue\Jobs\SyncJob;
-use Illuminate\Queue\Middleware\WithoutOverlapping;
 use Illuminate\Queue\WorkerOptions;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use Illuminate\Support\Facades\Route;
-use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\RedisLockServiceProvider;
 use RedisLock\Pdo\Schema;
 use ReflectionMethod;
@@ -29,15 +27,9 @@ use RuntimeException;
 
 $loader = require getenv('BENCH_VENDOR') . '/autoload.php';
 
+const WARM_UPS = 3;
 const ROUNDS = 50;
 const MODELS = 20_000;
-const LOCKED = [
-	'a job with one read and one write' => 2.05,
-	'a further read' => 1.5,
-	'a further write' => 1.65,
-	'a job with 20,000 models' => 2.5,
-	'its memory, in bytes' => 2.0,
-];
 const UNLOCKED = [
 	'a request' => 1.02,
 	'a query' => 1.02,
@@ -95,13 +87,10 @@ class Job implements ShouldQueue
 
 final class JobWithMiddleware extends Job
 {
-	/** @var class-string<Fenced|WithoutOverlapping>|null */
-	public static ?string $lock = null;
-
 	/** @return list<object> */
 	public function middleware(): array
 	{
-		return self::$lock === null ? [] : [(new self::$lock('a'))->expireAfter(300)];
+		return [];
 	}
 }
 
@@ -129,10 +118,10 @@ function boot(bool $hasPackage): void
 }
 
 /** Returns the instructions of one call. Callgrind writes its count to a new file at each getppid(). */
-function instructions(Closure $work, int $rounds = ROUNDS, int $warmUps = 3): float
+function instructions(Closure $work): float
 {
 	static $files = 0;
-	foreach ([$warmUps, $rounds] as $calls) {
+	foreach ([WARM_UPS, ROUNDS] as $calls) {
 		for ($done = 0; $done < $calls; $done++) {
 			$work();
 		}
@@ -142,28 +131,8 @@ function instructions(Closure $work, int $rounds = ROUNDS, int $warmUps = 3): fl
 	}
 	$profile = (string) file_get_contents(getenv('BENCH_FOLDER') . '/callgrind.' . getmypid() . ".$files");
 	return preg_match('/^totals: (\d+)/m', $profile, $match) === 1
-		? (int) $match[1] / $rounds
+		? (int) $match[1] / ROUNDS
 		: throw new RuntimeException('callgrind has not counted');
-}
-
-/** @return list<float> in the order of LOCKED */
-function locked(): array
-{
-	$run = static fn (int $reads, int $writes) => static function () use ($reads, $writes): void {
-		dispatch(new JobWithMiddleware($reads, $writes));
-	};
-	$job = instructions($run(1, 1));
-	$read = (instructions($run(1 + 2 * ROUNDS, 1), 1, 1) - $job) / (2 * ROUNDS);
-	$write = (instructions($run(1, 1 + 2 * ROUNDS), 1, 1) - $job) / (2 * ROUNDS);
-	// Only count the job, which Laravel restores and Fenced reloads, and not its dispatch.
-	dispatch(new JobWithMiddleware(models: Line::query()->limit(2)->get()));
-	$payload = payloadOf(new JobWithMiddleware(models: Line::all()));
-	gc_collect_cycles();
-	$memory = 0;
-	$reload = instructions(static function () use ($payload, &$memory): void {
-		$memory = peakMemory($payload);
-	}, 1, 0);
-	return [$job, $read, $write, $reload, $memory];
 }
 
 /** @return list<float> in the order of MEMORY */
@@ -199,7 +168,7 @@ function unlocked(): array
 	$line = Line::query()->firstOrFail();
 	$kernel = app(HttpKernel::class);
 	$bus = app(Dispatcher::class);
-	Queue::connection('redis')->bulk(array_fill(0, ROUNDS + 3, new Job(1, 1, $line)));
+	Queue::connection('redis')->bulk(array_fill(0, WARM_UPS + ROUNDS, new Job(1, 1, $line)));
 	return [
 		instructions(static fn () => $kernel->handle(Request::create('/'))->isOk() ?: throw new RuntimeException()),
 		instructions(static fn () => DB::table('counters')->where('id', 1)->first()),
@@ -249,21 +218,14 @@ function compare(string $title, array $bars, string $controlName, string $ourNam
 
 $column = $_SERVER['argv'][1] ?? null;
 if ($column === null) {
-	$isCheap = compare('instructions with a lock', LOCKED, 'WithoutOverlapping', 'Fenced');
 	$isUnnoticed = compare('instructions without a lock', UNLOCKED, 'last release', 'this tree');
 	$isSmall = compare('bytes without a lock', MEMORY, ...MEMORY_COLUMNS);
-	exit($isCheap && $isUnnoticed && $isSmall ? 0 : 1);
+	exit($isUnnoticed && $isSmall ? 0 : 1);
 }
 if ($column === 'last release') {
 	foreach (glob(getenv('BENCH_FOLDER') . '/release/integrations/*/src') ?: [] as $folder) {
 		$loader->setPsr4('RedisLock\\' . ucfirst(basename(dirname($folder))) . '\\', $folder);
 	}
 }
-$locks = ['WithoutOverlapping' => WithoutOverlapping::class, 'Fenced' => Fenced::class];
-JobWithMiddleware::$lock = $locks[$column] ?? null;
-boot(hasPackage: !in_array($column, ['WithoutOverlapping', 'Laravel alone'], true));
-echo json_encode(match (true) {
-	in_array($column, MEMORY_COLUMNS, true) => memory(),
-	JobWithMiddleware::$lock === null => unlocked(),
-	default => locked(),
-});
+boot(hasPackage: $column !== 'Laravel alone');
+echo json_encode(in_array($column, MEMORY_COLUMNS, true) ? memory() : unlocked());
