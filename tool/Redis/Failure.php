@@ -17,9 +17,13 @@ final class Failure
 				$message .= "\n  $address: " . $error->getMessage();
 			}
 		}
-		return self::exitCode($problem) === ExitCode::RIGHTS
-			? "$message\nRun `redislock doctor` to check the Redis user's credentials and permissions."
-			: $message;
+		if (self::exitCode($problem) !== ExitCode::RIGHTS) {
+			return $message;
+		}
+		// Locks do not need SCAN, so doctor would find nothing wrong.
+		return stripos($message, "'scan'") !== false
+			? "$message\nGive the Redis user +scan, or put an administrator's DSN into REDISLOCK_ADMIN_SERVERS."
+			: "$message\nRun `redislock doctor` to check the Redis user's credentials and permissions.";
 	}
 
 	public static function exitCode(\Throwable $problem): int

@@ -70,7 +70,7 @@ foreach ($cluster->nodes as $node) {
 	$node->connect()->must('ACL', 'SETUSER', 'app', 'on', '>s3cret', '~*', '+@all', '-scan');
 }
 $ran = tool(['ls'], ['REDISLOCK_SERVERS' => strtr($cluster->dsn(), ['://' => '://app:s3cret@'])]);
-same([77, 1, 1], [$ran['status'], substr_count($ran['err'], 'redislock: NOPERM'), substr_count($ran['err'], 'redislock doctor')], "ls without +scan: $ran[err]");
+same([77, 1, 1], [$ran['status'], substr_count($ran['err'], 'redislock: NOPERM'), substr_count($ran['err'], 'REDISLOCK_ADMIN_SERVERS')], "ls without +scan: $ran[err]");
 
 // The master of a lock fails.
 $key = lock_key('job8');
