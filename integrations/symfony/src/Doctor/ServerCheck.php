@@ -24,7 +24,8 @@ final class ServerCheck
 {
 	/** The line stands alone, because the console would wrap it. */
 	private const NAME_A_SERVER = "Put this line into .env.local, with the same HOST on every machine:\n"
-		. "REDISLOCK_DSN=redis://HOST:6379\nconfig/packages/redislock.yaml must have dsn: '%env(REDISLOCK_DSN)%'";
+		. "REDISLOCK_DSN=redis://HOST:6379\nEven an empty variable in the environment overrides that file. "
+		. "config/packages/redislock.yaml must have dsn: '%env(REDISLOCK_DSN)%'";
 
 	/** @param Closure(): object $client the bundle's client, or the one with which the application replaces it */
 	public function __construct(
