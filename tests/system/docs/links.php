@@ -4,13 +4,18 @@
  * Prints each link to a page or a heading that is not there. Run it in the root of the tree, with the tree's files on
  * stdin. It checks the links of Markdown files, and those in the messages, alerts and comments of the product.
  * It also prints each page of the manual that is missing from docs/README.md, and each page of docs/internals
- * that ARCHITECTURE.md does not link to.
+ * that ARCHITECTURE.md does not link to. Finally, it follows the messages of the last release through the index's
+ * table of moved pages.
  */
 
 declare(strict_types=1);
 
 // Messages, alert rules, the dashboard, the man page and comments. Tests may name pages that they make up.
 const PRODUCT = '~^(?!.*/tests/)(bin|examples|integrations|man|ops|src|stubs|tool)/~';
+
+// What stays installed while its user reads a newer manual. These are git's pathspecs.
+const RELEASED_TEXTS = "man ops src stubs tool 'integrations/*/src/*' 'integrations/*/config/*' ':!*/tests/*' "
+	. 'integrations/symfony/recipe';
 
 /** @return list<string> */
 function anchors_of(string $page): array
@@ -36,6 +41,29 @@ function links_of(string $file): iterable
 	}
 }
 
+/** @return list<string> the pages that the last release's messages name, or nothing without the git history */
+function released_links(): array
+{
+	$releases = file('tests/system/compatibility/releases', FILE_IGNORE_NEW_LINES | FILE_SKIP_EMPTY_LINES);
+	$commit = explode(' ', end($releases))[1];
+	exec("git grep -ohIE 'docs/[a-z/-]+\.md(#[a-z0-9_-]+)?' $commit -- " . RELEASED_TEXTS . ' 2>/dev/null', $links);
+	return array_values(array_unique($links));
+}
+
+/** Returns where the table of moved pages sends a reader. A row for the anchor wins over that for its page. */
+function moved_to(string $link): string
+{
+	preg_match_all('/^\| `(docs\/.*?)` \|.*?\]\((.*?)\)/m', file_get_contents('docs/README.md'), $rows);
+	$moved = array_combine($rows[1], array_map(fn (string $target): string => "docs/$target", $rows[2]));
+	$page = strtok($link, '#');
+	return $moved[$link] ?? ($moved[$page] ?? $page) . substr($link, strlen($page));
+}
+
+function leads_somewhere(string $target, string $anchor = ''): bool
+{
+	return file_exists($target) && ($anchor === '' || in_array($anchor, anchors_of($target), true));
+}
+
 foreach (array_filter(file('php://stdin', FILE_IGNORE_NEW_LINES), is_file(...)) as $file) {
 	$isOfManual = preg_match('~^docs/((?!README|internals/).*\.md)$~', $file, $page) === 1;
 	if ($isOfManual && !str_contains(file_get_contents('docs/README.md'), "]($page[1])")) {
@@ -45,8 +73,14 @@ foreach (array_filter(file('php://stdin', FILE_IGNORE_NEW_LINES), is_file(...)) 
 		echo "ARCHITECTURE.md: it does not link to $file\n";
 	}
 	foreach (links_of($file) as [$target, $anchor]) {
-		if (!file_exists($target) || ($anchor !== '' && !in_array($anchor, anchors_of($target), true))) {
+		if (!leads_somewhere($target, $anchor)) {
 			echo "$file: this link leads nowhere: ", rtrim("$target#$anchor", '#'), "\n";
 		}
+	}
+}
+
+foreach (released_links() as $link) {
+	if (!leads_somewhere(...explode('#', moved_to($link), 2))) {
+		echo "docs/README.md: the last release names $link, which needs a row in \"Pages that have moved\"\n";
 	}
 }
