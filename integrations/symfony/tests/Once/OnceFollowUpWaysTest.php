@@ -140,6 +140,8 @@ final class OnceFollowUpWaysTest extends FenceTestCase
 
 	private function start(array $settings): Shop
 	{
+		// This one creates the tables. Doctrine's schema would lack that of a decorated transport.
+		$this->shop('pgsql');
 		$shop = $this->shop('pgsql', $settings + ['once' => true, 'lock' => 'redislock']);
 		$shop->other->exec('CREATE OR REPLACE FUNCTION enqueue_note() RETURNS void AS $$ '
 			. self::NOTE . ' $$ LANGUAGE SQL');

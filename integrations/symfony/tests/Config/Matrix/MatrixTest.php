@@ -132,6 +132,7 @@ final class MatrixTest extends TestCase
 		$this->assertStringContainsString('is already locked', $scene->failure->getMessage());
 	}
 
+	#[Group('scheduler')]
 	public function testAnIgnoredTaskLeaseIsReportedOnlyWithItsCause(): void
 	{
 		foreach (['autoRelease: false', 'migrate_from'] as $path) {
