@@ -43,10 +43,10 @@ final class Evictions
 		// A rival has had a majority of the nodes, so any other majority includes one of them.
 		$needed = intdiv(count($addresses), 2) + 1;
 		$doubt = null;
-		$until = Lease::now() + $timeout;
+		$until = hrtime(true) + $timeout * 1e9;
 		foreach ($addresses as $address) {
 			// The job works meanwhile, so silent nodes do not each get a timeout.
-			if (Lease::now() >= $until || !($this->hasTimeForCall)()) {
+			if (hrtime(true) >= $until || !($this->hasTimeForCall)()) {
 				break;
 			}
 			$answer = $this->ask(Internal::owner($this->client, $key) ?? $address, $key, $own);
