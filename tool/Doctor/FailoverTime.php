@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Doctor;
 
-/** Whether a lock that renews itself can outlast a failover. docs/failover.md#a-held-lock has the rule. */
+/** Whether a lock that renews itself can outlast a failover. docs/operations/failover.md#a-held-lock has the rule. */
 final class FailoverTime
 {
 	/** With less, a slow command would cause a failover. */

@@ -55,7 +55,7 @@ final class StaleFenceException extends RuntimeException
 		}
 		if ($this->largest - max($this->fence, time() * 1_000_000) <= self::CLOCK_TOLERANCE) {
 			return '. Another worker has probably taken over the lock. Or a deployment with another key prefix shares '
-				. 'this fence table: see docs/laravel/tenants.md#separate-rows-and-ids for fence_by_prefix';
+				. 'this fence table: see docs/reference/fenced-writes.md#separate-rows-and-ids for fence_by_prefix';
 		}
 		return sprintf(
 			". The recorded token lies in the future (%s UTC), probably because the Redis server's clock was once "

@@ -112,7 +112,7 @@ final class DoctorTest extends ApplicationTestCase
 	public static function remedies(): iterable
 	{
 		$stop = 'the requests, let your unique jobs finish, and stop all workers '
-			. '(see docs/laravel/reference.md#moving-the-locks). Then ';
+			. '(see docs/laravel/production.md#moving-the-locks). Then ';
 		$store = 'cache.stores.redislock.';
 		$connection = 'database.redis.default.';
 		$lease = ['redislock.task_lease' => 30];
@@ -125,7 +125,7 @@ final class DoctorTest extends ApplicationTestCase
 		yield 'task_lease, a login' => [$lease + ['redislock.login' => 'time'], 'Remove redislock.login if'];
 		yield 'fence_by_prefix' => [["{$store}fence_by_prefix" => true], 'no longer find its earlier IDs'];
 		yield 'fence_connections' => [["{$store}fence_connections" => ['other']], 'along with the default connection'];
-		yield 'a misspelled setting' => [['redislock.fence_by_prefx' => true], 'laravel/reference.md#configuration'];
+		yield 'a misspelled setting' => [['redislock.fence_by_prefx' => true], 'laravel/reference.md#settings'];
 		yield 'replicas' => [['redislock.replicas' => 1], "{$replicas}move it"];
 		yield 'replicas, the cache' => [['database.redis.cache.replicas' => 1], "{$replicas}move it"];
 		yield 'replicas, servers' =>

@@ -113,8 +113,8 @@ final class Resources
 		if (!$wiring->usesStore && array_filter($wiring->resources->all(), $mayBeOurs) === []) {
 			$others = array_keys(array_filter(['task_lease' => $hasTaskLease, 'migrate_from.lock' => $isMigrating]));
 			$remedy = 'Remove the setting, or switch framework.lock to redislock with migrate_from, as described in '
-				. "redislock's docs/symfony/reference.md. Without migrate_from, old and new workers would not exclude "
-				. 'each other.';
+				. "redislock's docs/symfony/lock-component.md. Without migrate_from, old and new workers would not "
+				. 'exclude each other.';
 			foreach ([...$this->changedStoreSettings(), ...$others] as $name) {
 				$what = "redislock.$name is ignored, because no resource of framework.lock uses redislock";
 				yield new Report('setting-ignored', $what, $remedy);
