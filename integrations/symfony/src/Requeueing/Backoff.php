@@ -22,7 +22,7 @@ final class Backoff
 		if (!($minDelay >= 0.0 && $maxDelay >= $minDelay && $maxDelay <= 86400.0)) {
 			throw new InvalidArgumentException(sprintf(
 				'min_delay and max_delay must be between 0 and 86400 seconds, and min_delay must not exceed max_delay. '
-					. 'Got %s and %s.',
+					. 'Got %.14H and %.14H.',
 				$minDelay,
 				$maxDelay,
 			));
