@@ -189,14 +189,6 @@ const char *php_redislock_prefix_refusal(void)
 	return refusal != NULL && is_from_console("REDISLOCK_PREFIX") ? NULL : refusal;
 }
 
-bool php_redislock_require_usable(const rl_client *client)
-{
-	if (client->refusal != NULL) {
-		zend_throw_error(redislock_ce_error, "%s", client->refusal);
-	}
-	return client->refusal == NULL;
-}
-
 bool php_redislock_check_servers_setting(const php_redislock_servers *list)
 {
 	zend_string *variable = read_variable("REDISLOCK_SERVERS");

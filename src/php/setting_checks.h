@@ -28,6 +28,13 @@ const char *php_redislock_prefix_refusal(void);
  * Call this before a client asks Redis anything. False: a RedisLockError was thrown. That is no Exception, so a program
  * that goes on without its lock during an outage does not take it for one.
  */
-bool php_redislock_require_usable(const rl_client *client);
+static inline bool php_redislock_require_usable(const rl_client *client)
+{
+	if (UNEXPECTED(client->refusal != NULL)) {
+		zend_throw_error(redislock_ce_error, "%s", client->refusal);
+		return false;
+	}
+	return true;
+}
 
 #endif

@@ -99,7 +99,7 @@ final class Diagnosis
 			}
 			$isHidden = $results !== [] && $problem instanceof PDOException && $dialect->isFailedAssertion($problem);
 			$why = $isHidden ? 'row-level security hides newly inserted rows' : $problem->getMessage();
-			return [...$results, ['problem', 'unusable', "$table: $why", 'see docs/pdo/reference.md']];
+			return [...$results, ['problem', 'unusable', "$table: $why", 'see docs/operations/database.md']];
 		}
 	}
 

@@ -233,7 +233,7 @@ final class FencedConnectionTest extends TestCase
 	}
 
 	#[TestWith(['query_canceled', 'hint fence-table-timeout', 'raise that limit only for doctor'])]
-	#[TestWith(['data_corrupted', 'problem fence-table-unusable', 'docs/pdo/reference.md'])]
+	#[TestWith(['data_corrupted', 'problem fence-table-unusable', 'docs/operations/database.md'])]
 	public function testTheDiagnosisOfATableThatCannotBeReadToItsEnd(
 		string $error,
 		string $finding,
