@@ -12,7 +12,9 @@ use Illuminate\Contracts\Queue\ShouldBeUnique;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Database\Eloquent\Relations\BelongsToMany;
+use Illuminate\Database\Migrations\Migration;
 use Illuminate\Events\CallQueuedListener;
+use Illuminate\Foundation\Bootstrap\LoadConfiguration;
 use Illuminate\Notifications\AnonymousNotifiable;
 use Illuminate\Notifications\ChannelManager;
 use Illuminate\Notifications\Events\NotificationFailed;
@@ -260,6 +262,14 @@ final class OperationsTest extends QueueTestCase
 			fn () => Redis::throttle($this->id)->allow(100)->every(60)->then($query),
 			fn () => dispatch($query)->onConnection('sync'),
 			fn () => Artisan::call('test:query'),
+			// PHP names a class of Laravel's for both, as it does for a closure in a file that Laravel has included.
+			Closure::bind(static fn () => DB::select('SELECT 1'), null, LoadConfiguration::class),
+			fn () => (new class extends Migration {
+				public function up(): void
+				{
+					DB::select('SELECT 1');
+				}
+			})->up(),
 		];
 		foreach ($callers as $caller) {
 			DB::enableQueryLog();

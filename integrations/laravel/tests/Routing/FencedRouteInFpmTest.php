@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Tests\Routing;
 
 use App\Jobs\Deposit;
 use App\Models\Counter;
+use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\Queue;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
@@ -13,7 +14,7 @@ use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Tests\Support\Environment;
 use RedisLock\Tests\Support\WebServer;
 
-/** In PHP-FPM and with cached routes, a controller that knows nothing of locks adds 1 to its route model. */
+/** In PHP-FPM, a controller that knows nothing of locks adds 1 to its route model. */
 final class FencedRouteInFpmTest extends DatabaseTestCase
 {
 	protected function tearDown(): void
@@ -58,7 +59,23 @@ final class FencedRouteInFpmTest extends DatabaseTestCase
 		$this->assertSame('200 5', $web->whilePaused(['path' => '/unlocked/1'], $twoJobs), 'the control loses both');
 	}
 
-	private function serve(string $kind, int $processes): WebServer
+	/** Cache::lock() tells the database nothing, so only a checkpoint can save what its holder has written. */
+	#[TestWith(['/locked/1', false], 'a controller')]
+	#[TestWith(['/closure/1', false], 'a closure')]
+	#[TestWith(['/closure/1', true], 'a cached closure')]
+	#[TestWith(['/run/1', false], 'run() in a closure')]
+	#[TestWith(['/run/1', true], 'run() in a cached closure')]
+	public function testACheckpointStopsAPausedRequest(string $path, bool $isCached): void
+	{
+		$web = $this->serve('pgsql', processes: 1, isCached: $isCached);
+		$addTen = static fn () => Cache::lock('counter:1', 60)
+			->block(60, static fn () => Counter::find(1)->increment('n', 10));
+		$answer = $web->whilePaused(['path' => $path, 'ttl' => 2], $addTen);
+		$this->assertSame([500, 10], [(int) $answer, Counter::find(1)->n]);
+		$this->assertSame('200 11', $web->get(['path' => $path]));
+	}
+
+	private function serve(string $kind, int $processes, bool $isCached = true): WebServer
 	{
 		$this->useDatabase($kind);
 		Environment::export([
@@ -66,9 +83,11 @@ final class FencedRouteInFpmTest extends DatabaseTestCase
 			'TEST_ROUTES' => $_SERVER['TEST_APPLICATION'] . '/routes/counters.php',
 			'APP_ROUTES_CACHE' => $_SERVER['TEST_WORK'] . "/$this->id.routes.php",
 		]);
-		$this->assertSame(0, $this->artisanProcess('route:cache')->wait());
-		// From now on, only the cache has the routes.
-		Environment::export(['TEST_ROUTES' => '']);
+		if ($isCached) {
+			$this->assertSame(0, $this->artisanProcess('route:cache')->wait());
+			// From now on, only the cache has the routes.
+			Environment::export(['TEST_ROUTES' => '']);
+		}
 		return new WebServer($_SERVER['TEST_APPLICATION'] . '/route-page.php', $processes);
 	}
 }
