@@ -19,7 +19,7 @@ final class FencedRouteInFpmTest extends DatabaseTestCase
 {
 	protected function tearDown(): void
 	{
-		foreach (['TEST_DATABASE', 'TEST_ROUTES', 'APP_ROUTES_CACHE'] as $name) {
+		foreach (['TEST_DATABASE', 'TEST_ROUTES', 'APP_ROUTES_CACHE', 'PGOPTIONS'] as $name) {
 			putenv($name);
 			unset($_ENV[$name], $_SERVER[$name]);
 		}
@@ -73,6 +73,20 @@ final class FencedRouteInFpmTest extends DatabaseTestCase
 		$answer = $web->whilePaused(['path' => $path, 'ttl' => 2], $addTen);
 		$this->assertSame([500, 10], [(int) $answer, Counter::find(1)->n]);
 		$this->assertSame('200 11', $web->get(['path' => $path]));
+	}
+
+	public function testTheManualsSettingEndsAWaitForAnOpenTransaction(): void
+	{
+		$page = file_get_contents(__DIR__ . '/../../../../docs/laravel/requests.md');
+		$this->assertSame(1, preg_match('/env\[PGOPTIONS\] = "(.+?)"/', $page, $setting));
+		Environment::export(['PGOPTIONS' => $setting[1]]);
+		$web = $this->serve('pgsql', processes: 1);
+		$this->assertSame('200 1', $web->get(['path' => '/locked/1']));
+		$this->database->pdo->beginTransaction();
+		$this->database->pdo->exec('UPDATE redislock_fences SET fence = fence');
+		$this->assertStringStartsWith('500 ', $web->get(['path' => '/locked/1']));
+		$this->database->pdo->rollBack();
+		$this->assertSame('200 2', $web->get(['path' => '/locked/1']));
 	}
 
 	private function serve(string $kind, int $processes, bool $isCached = true): WebServer
