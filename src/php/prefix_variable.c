@@ -14,6 +14,11 @@ static bool is_blank(char character)
 	return character == ' ' || character == '\t';
 }
 
+static bool is_quote(char character)
+{
+	return character == '"' || character == '\'';
+}
+
 const char *php_redislock_prefix_variable_refusal(const char *value)
 {
 	if (value[0] == '\0') {
@@ -22,8 +27,8 @@ const char *php_redislock_prefix_variable_refusal(const char *value)
 	if (strpbrk(value, "\r\n") != NULL) {
 		return REFUSAL("has a carriage return or a line break, as from a file that was saved on Windows");
 	}
-	if (value[0] == '"' || value[0] == '\'') {
-		return REFUSAL("begins with a quote");
+	if (is_quote(value[0]) || is_quote(value[strlen(value) - 1])) {
+		return REFUSAL("begins or ends with a quote");
 	}
 	if (strstr(value, " #") != NULL || strstr(value, "\t#") != NULL || (value[0] == '#' && is_blank(value[1]))) {
 		return REFUSAL("has a # comment");

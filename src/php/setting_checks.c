@@ -10,6 +10,12 @@
 /* A name in php.ini that PHP ignores. It points into PHP's configuration, which never changes after the start. */
 static const char *misspelled_prefix;
 
+/*
+ * A refused value that REDISLOCK_PREFIX had when PHP started, or NULL. PHP-FPM expands "${REDISLOCK_PREFIX}" in its
+ * settings, and then hides the variable from its workers.
+ */
+static const zend_string *refused_at_start;
+
 /* Whether the name begins as ours do, in any case, and also as redis_lock, redis.lock or redislok. Not redis.local. */
 static bool looks_like_ours(const char *name)
 {
@@ -41,10 +47,15 @@ static bool looks_like_prefix(const char *name)
 	return false;
 }
 
-void php_redislock_find_misspelled_settings(void)
+void php_redislock_prepare_setting_checks(void)
 {
+	const char *variable = getenv("REDISLOCK_PREFIX");
 	zend_string *name;
 
+	refused_at_start = NULL;
+	if (variable != NULL && php_redislock_prefix_variable_refusal(variable) != NULL) {
+		refused_at_start = zend_string_init_interned(variable, strlen(variable), true);
+	}
 	misspelled_prefix = NULL;
 	ZEND_HASH_FOREACH_STR_KEY(php_ini_get_configuration_hash(), name) {
 		if (name != NULL && looks_like_ours(ZSTR_VAL(name)) && looks_like_prefix(ZSTR_VAL(name))
@@ -163,7 +174,7 @@ static bool names_same_servers(zend_string *text, const php_redislock_servers *l
 }
 
 /* A framework's console lists the variables that it has filled from the application's settings. */
-static bool is_from_console(const char *name)
+static bool has_prefix_from_console(void)
 {
 	zend_string *console = read_variable("REDISLOCK_CONSOLE");
 	bool is_listed_there;
@@ -171,7 +182,7 @@ static bool is_from_console(const char *name)
 	if (console == NULL) {
 		return false;
 	}
-	is_listed_there = strstr(ZSTR_VAL(console), name) != NULL;
+	is_listed_there = strstr(ZSTR_VAL(console), "REDISLOCK_PREFIX") != NULL;
 	zend_string_release(console);
 	return is_listed_there;
 }
@@ -179,14 +190,15 @@ static bool is_from_console(const char *name)
 const char *php_redislock_prefix_refusal(void)
 {
 	zend_string *variable = read_variable("REDISLOCK_PREFIX");
-	const char *refusal;
+	const char *refusal = NULL;
 
-	if (variable == NULL) {
-		return NULL;
+	if (variable != NULL) {
+		refusal = php_redislock_prefix_variable_refusal(ZSTR_VAL(variable));
+		zend_string_release(variable);
+	} else if (refused_at_start != NULL && strcmp(ZSTR_VAL(refused_at_start), REDISLOCK_G(prefix)) == 0) {
+		refusal = php_redislock_prefix_variable_refusal(REDISLOCK_G(prefix));
 	}
-	refusal = php_redislock_prefix_variable_refusal(ZSTR_VAL(variable));
-	zend_string_release(variable);
-	return refusal != NULL && is_from_console("REDISLOCK_PREFIX") ? NULL : refusal;
+	return refusal != NULL && has_prefix_from_console() ? NULL : refusal;
 }
 
 bool php_redislock_check_servers_setting(const php_redislock_servers *list)

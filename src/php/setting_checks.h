@@ -9,7 +9,7 @@
 #include "servers.h"
 
 /* Called once per process, after the settings have been registered. */
-void php_redislock_find_misspelled_settings(void);
+void php_redislock_prepare_setting_checks(void);
 
 /* Call these before a client uses the setting. list is what redislock.servers names. False: a ValueError was thrown. */
 bool php_redislock_check_servers_setting(const php_redislock_servers *list);

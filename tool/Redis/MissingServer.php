@@ -4,6 +4,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Redis;
 
+use RedisLock\Tool\Support\IniFolders;
+
 /** Says where to name the server, for a process that has none. */
 final class MissingServer
 {
@@ -16,7 +18,7 @@ final class MissingServer
 	public static function line(): string
 	{
 		// Prefer the extension's own file, which on Debian is a link that the CLI and PHP-FPM share.
-		$own = preg_grep('~redislock\.ini$~', explode(",\n", trim((string) php_ini_scanned_files()))) ?: [];
+		$own = preg_grep('~redislock\.ini$~', IniFolders::files()) ?: [];
 		$file = ($own === [] ? php_ini_loaded_file() : realpath(reset($own))) ?: 'php.ini';
 		return "Add redislock.servers = \"redis://HOST:6379\" to $file, with the same HOST on every machine.";
 	}

@@ -16,7 +16,7 @@ final class SettingChecks
 	/** What some readers of a .env file remove from a value. */
 	private const ENV_SYNTAX = [
 		'~[\r\n]~' => 'has a carriage return or a line break, as from a file that was saved on Windows',
-		'~^["\']~' => 'begins with a quote',
+		'~^["\']|["\']$~' => 'begins or ends with a quote',
 		'~[ \t]#|^#[ \t]~' => 'has a # comment',
 		'~^[ \t]|[ \t]$~' => 'begins or ends with a blank',
 		'~\$\{~' => 'has a ${...} that was not expanded',
@@ -41,16 +41,15 @@ final class SettingChecks
 		if (str_contains(self::variable('REDISLOCK_CONSOLE') ?? '', 'REDISLOCK_PREFIX')) {
 			return null;
 		}
-		$value = self::variable('REDISLOCK_PREFIX') ?? '';
-		foreach (self::ENV_SYNTAX as $pattern => $cause) {
-			if (preg_match($pattern, $value) !== 0) {
-				return "The environment variable REDISLOCK_PREFIX $cause. Some readers of a .env file keep that and "
-					. 'others do not, so two machines could hold the same lock. Correct the variable. If every '
-					. 'machine already uses exactly this prefix, keep its keys instead: write it into php.ini as '
-					. 'redislock.prefix, and unset the variable';
-			}
+		$variable = self::variable('REDISLOCK_PREFIX');
+		$cause = self::envSyntaxIn($variable ?? (string) Host::configured('redislock.prefix'));
+		if ($cause === null || ($variable === null && !self::isPrefixFromVariable())) {
+			return null;
 		}
-		return null;
+		return "The environment variable REDISLOCK_PREFIX $cause. Some readers of a .env file keep that and others do "
+			. 'not, so two machines could hold the same lock. Correct the variable. If every machine already uses '
+			. 'exactly this prefix, keep its keys instead: write it into php.ini as redislock.prefix, and unset the '
+			. 'variable';
 	}
 
 	public static function defaultPrefix(): string
@@ -64,6 +63,23 @@ final class SettingChecks
 				. 'default prefix. Correct that name, or add redislock.prefix = "PREFIX"');
 		}
 		return 'redislock:';
+	}
+
+	private static function envSyntaxIn(string $value): ?string
+	{
+		foreach (self::ENV_SYNTAX as $pattern => $cause) {
+			if (preg_match($pattern, $value) !== 0) {
+				return $cause;
+			}
+		}
+		return null;
+	}
+
+	/** PHP-FPM expands the variable in php.ini, and then hides it from its workers. */
+	private static function isPrefixFromVariable(): bool
+	{
+		preg_match_all('~^(?:\xef\xbb\xbf)?\h*+redislock\.prefix\h*+=[^;\n]*+~m', self::textOfFiles(), $lines);
+		return str_contains((string) end($lines[0]), '${REDISLOCK_PREFIX');
 	}
 
 	private static function variable(string $name): ?string
@@ -89,20 +105,25 @@ final class SettingChecks
 	 */
 	private static function namesInFiles(): array
 	{
+		$pattern = '~^(?:\xef\xbb\xbf)?\h*+\Kredis[_.-]*+lo(?:k|c(?!a))[^=\r\n]*+~im';
+		preg_match_all($pattern, self::textOfFiles(), $found);
+		return array_map(rtrim(...), $found[0]);
+	}
+
+	private static function textOfFiles(): string
+	{
 		$needed = ['php_ini_loaded_file', 'php_ini_scanned_files', 'file_get_contents'];
 		array_push($needed, 'set_error_handler', 'restore_error_handler');
 		if (array_filter($needed, function_exists(...)) !== $needed) {
-			return [];
+			return '';
 		}
 		$files = [php_ini_loaded_file(), ...explode(",\n", trim((string) php_ini_scanned_files()))];
 		// An error handler may ignore @, and open_basedir usually hides these files.
 		set_error_handler(static fn (): bool => true);
 		try {
-			$text = implode("\n", array_map(file_get_contents(...), array_filter($files)));
+			return implode("\n", array_map(file_get_contents(...), array_filter($files)));
 		} finally {
 			restore_error_handler();
 		}
-		preg_match_all('~^(?:\xef\xbb\xbf)?\h*+\Kredis[_.-]*+lo(?:k|c(?!a))[^=\r\n]*+~im', $text, $found);
-		return array_map(rtrim(...), $found[0]);
 	}
 }

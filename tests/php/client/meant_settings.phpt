@@ -40,9 +40,13 @@ $correct = [
 	'localhost on purpose' => ["redislock.servers = \"redis://127.0.0.1:6379\"\nredislock.future = 1"],
 	'arguments' => ["redislock.server = a\nredislock.prefx = a", $variables, $own],
 	'php.ini quotes the variables' => [$both, $variables],
-	'another spelling' => ['redislock.servers = "redis://127.0.0.1"', ['REDISLOCK_SERVERS' => 'redis://localhost/0?timeout=2']],
+	'another spelling' => [
+		'redislock.servers = "redis://127.0.0.1"', ['REDISLOCK_SERVERS' => 'redis://localhost/0?timeout=2'],
+	],
 	'another login' => [$named, ['REDISLOCK_SERVERS' => 'redis://admin:other@SHARED.invalid:6379']],
-	"the command of a console's run" => ['redislock.servers = "redis://a.invalid"', $variables + ['REDISLOCK_CONSOLE' => '1']],
+	"the command of a console's run" => [
+		'redislock.servers = "redis://a.invalid"', $variables + ['REDISLOCK_CONSOLE' => '1'],
+	],
 ];
 foreach ($correct as $case => $arguments) {
 	same('created', $create(...$arguments), $case);

@@ -14,19 +14,20 @@ $file = tempnam(sys_get_temp_dir(), 'redislock-ini');
 $options = getenv('TEST_PHP_EXTRA_ARGS') ?: startup_settings();
 putenv("TEST_PHP_EXTRA_ARGS=$options -c " . escapeshellarg($file));
 
-$lock = function (string $ini, array $variables, string $arguments = '') use ($file): string {
+$lock = function (string $ini, array $variables, string $arguments = '', string $before = '') use ($file): string {
 	file_put_contents($file, 'redislock.servers = "' . shared_dsn() . "\"\nredislock.prefix = $ini\n");
 	$code = '$client = new RedisLock\Client(' . $arguments . '); $lock = $client->lock(uniqid()); echo "created ";
 		try { $lock->acquire() or exit; echo json_encode(RedisLock\Internal::settings($client)["prefix"]); }
 		catch (RedisLock\RedisLockError $error) { echo $error->getMessage(); }';
-	return run_php($code, [], $variables)['output'];
+	return run_php($before . $code, [], $variables)['output'];
 };
 $quoted = '"${REDISLOCK_PREFIX}"';
 
 $causes = [
-	'"shop:"' => 'begins with a quote',
-	"'shop:'" => 'begins with a quote',
-	'"shop:" # the shop' => 'begins with a quote',
+	'"shop:"' => 'begins or ends with a quote',
+	"'shop:'" => 'begins or ends with a quote',
+	'"shop:" # the shop' => 'begins or ends with a quote',
+	'shop":"' => 'begins or ends with a quote',
 	"shop:\r" => 'has a carriage return',
 	"shop:\n" => 'has a carriage return or a line break',
 	'shop: # the shop' => 'has a # comment',
@@ -42,9 +43,14 @@ foreach ($causes as $value => $cause) {
 	check(str_starts_with($output, $expected), json_encode($value), seen: $output);
 }
 $odd = ['REDISLOCK_PREFIX' => '"shop:"'];
-check(str_contains($lock('"shop:"', $odd), 'begins with a quote'), 'php.ini has the clean prefix');
+check(str_contains($lock('"shop:"', $odd), 'begins or ends with a quote'), 'php.ini has the clean prefix');
 $console = ['REDISLOCK_CONSOLE' => 'REDISLOCK_SERVERS'];
-check(str_contains($lock($quoted, $odd + $console), 'begins with a quote'), 'a console has only passed it on');
+check(str_contains($lock($quoted, $odd + $console), 'begins or ends with a quote'), 'a console has only passed it on');
+
+// PHP-FPM hides its environment from its workers, after it has expanded php.ini.
+$hide = 'putenv("REDISLOCK_PREFIX"); unset($_SERVER["REDISLOCK_PREFIX"], $_ENV["REDISLOCK_PREFIX"]);';
+check(str_contains($lock($quoted, $odd, before: $hide), 'with a quote'), 'a variable that is hidden after the start');
+same('created "shop:"', $lock('"shop:"', $odd, before: $hide), 'a hidden variable that php.ini does not use');
 
 foreach (['shop:', 'my shop:', "joe's:", 'shop#1:', '#1:', 'a$b:', '{shop}:'] as $value) {
 	same('created ' . json_encode($value), $lock($quoted, ['REDISLOCK_PREFIX' => $value]), $value);
@@ -56,4 +62,4 @@ same($kept, $lock($quoted, $odd + ['REDISLOCK_CONSOLE' => 'REDISLOCK_PREFIX']), 
 unlink($file);
 done();
 --EXPECTF--
-%S23 checks passed
+%S26 checks passed

@@ -35,6 +35,13 @@ $console = ['REDISLOCK_FINDINGS' => '[]'];
 same([0, ['not-checked' => 'unknown']], $severities($none + $console), 'an application that needs none');
 $own = ['REDISLOCK_SERVERS' => $server->dsn()] + $none + $console;
 same([0, ['ini-differs' => 'hint']], $severities($own), "a framework's server is not that of new RedisLock()");
+
+mkdir($folder = "$server->dir/conf.d");
+file_put_contents("$folder/20-redislock.ini", 'redislock.servers = "redis://:s3"cret@shared.invalid"');
+$ran = tool(['doctor'], $none + ['PHP_INI_SCAN_DIR' => $folder], folder: __DIR__);
+$isNamed = str_contains($ran['out'], "to $folder/20-redislock.ini, with")
+	&& str_contains($ran['out'], "ini-file  $folder/20-redislock.ini has a syntax error");
+check($isNamed && !str_contains($ran['out'], 'cret'), 'a quote in the password', ran: $ran);
 done();
 --EXPECT--
-9 checks passed
+10 checks passed
