@@ -65,8 +65,8 @@ final class ApplicationTimeouts
 				null,
 				"doctor could not apply the application's " . implode(', ', $this->refused)
 					. ' from the REDISLOCK_TIMEOUTS variable, so it checked the settings of php.ini instead',
-				"Check these values in your application's redislock configuration. See docs/reference/configuration.md for the "
-					. 'allowed range.',
+				"Check these values in your application's redislock configuration. See "
+					. 'docs/reference/configuration.md for the allowed range.',
 			);
 		}
 	}

@@ -134,7 +134,8 @@ function contend(string $dsn, array $cells, array $tags, int $seed): void
 function hold(string $dsn, array $wanted, float $ttl): void
 {
 	$client = patient_client($dsn);
-	// Connects to every node of a quorum. A node that is slow to connect would miss the first lock: docs/operations/quorum.md.
+	// Connects to every node of a quorum. A node that is slow to connect would miss the first lock:
+	// docs/operations/quorum.md.
 	$client->inspect('any');
 	$holds = $lost = [];
 	foreach ($wanted as $i => [$cell, $tag]) {

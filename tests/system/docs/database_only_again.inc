@@ -1,6 +1,8 @@
 <?php
 
-/* Each plain PHP block of docs/recipes/database-only.md changes one row, and a rival with the same input changes none. */
+/*
+ * Each plain PHP block of docs/recipes/database-only.md changes one row, and a rival with the same input changes none.
+ */
 
 declare(strict_types=1);
 

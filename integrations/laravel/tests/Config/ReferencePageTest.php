@@ -17,7 +17,8 @@ final class ReferencePageTest extends ApplicationTestCase
 	public function testEverySettingHasItsDefaultAndItsVariable(): void
 	{
 		$source = (string) file_get_contents(__DIR__ . '/../../config/redislock.php');
-		$evaluate = static fn (string $env): array => self::flatten(eval("$env; ?>" . str_replace('env(', '$env(', $source)));
+		$evaluate = static fn (string $env): array =>
+			self::flatten(eval("$env; ?>" . str_replace('env(', '$env(', $source)));
 		$defaults = $evaluate('$env = fn ($name, $default = null) => $default');
 		$variables = $evaluate('$env = fn ($name) => $name');
 		$expected = [];

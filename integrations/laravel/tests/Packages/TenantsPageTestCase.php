@@ -184,7 +184,9 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 
 	public function testThePagesTestOfABusyLock(): void
 	{
-		$command = [...$this->php(), 'vendor/bin/phpunit', '--no-configuration', '--do-not-cache-result', 'BusyWallet.php'];
+		$command = [
+			...$this->php(), 'vendor/bin/phpunit', '--no-configuration', '--do-not-cache-result', 'BusyWallet.php',
+		];
 		$environment = ['APP_ENV' => 'testing', 'LOCKS_DRIVER' => 'array', 'TEST_ENTER' => static::ENTER];
 		$test = $this->start($command, $environment);
 		$this->assertSame(0, $test->wait(), $test->output() . $this->log());
@@ -229,7 +231,8 @@ abstract class TenantsPageTestCase extends DatabaseTestCase
 			'app/Seats.php' => self::block('// app/Seats.php'),
 			'routes.php' => '<?php Route::middleware(' . static::MIDDLEWARE . '::class)->group(function () {'
 				. self::block('// routes/tenant.php') . "require __DIR__ . '/seats.php'; });",
-			'busy-test.php' => '<?php ' . str_replace('->run(', '->' . static::ENTER . '(', self::block('// in a test')),
+			'busy-test.php' => '<?php '
+				. str_replace('->run(', '->' . static::ENTER . '(', self::block('// in a test')),
 			'console.php' => "<?php $command \$enter = '" . static::ENTER . "'; require __DIR__ . '/jobs.php';",
 		];
 		foreach ($contents as $path => $text) {

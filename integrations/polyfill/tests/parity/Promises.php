@@ -81,7 +81,8 @@ final class Promises
 		if ($outcome->fences === null || $outcome->step->call === 'guard') {
 			return null;
 		}
-		// docs/reference/api.md has this limit: Redis takes the fencing token of an attach() for that of an earlier send.
+		// docs/reference/api.md has this limit: Redis takes the fencing token of an attach() for that of an earlier
+		// send.
 		$mayRepeat = $outcome->step->call === 'upgrade' && isset($this->contested[$this->tokens[$outcome->subject]]);
 		foreach ($this->program->names($outcome->subject) as $name) {
 			$fence = $outcome->fences[$name] ?? $outcome->fences;

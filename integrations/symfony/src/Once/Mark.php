@@ -11,8 +11,8 @@ use Symfony\Component\Lock\LockInterface;
 
 /**
  * A killed process releases no deduplication lock. A second lock, named after the ID of once(), therefore marks each
- * uncommitted message. If a callback finds its own mark, the attempt that left it cannot have committed, or the callback
- * would not run.
+ * uncommitted message. If a callback finds its own mark, the attempt that left it cannot have committed, or the
+ * callback would not run.
  *
  * @internal
  */

@@ -1,8 +1,9 @@
 <?php
 declare(strict_types=1);
 
-// SkeletonTest runs this in the application of docs/symfony/README.md, with doctrine_transaction and a queue on a connection
-// of its own. The page's code meets bad input, missing rows, an early follow-up, a held lock and an outage. It must
+// SkeletonTest runs this in the application of docs/symfony/README.md, with doctrine_transaction and a queue on a
+// connection of its own. The page's code meets bad input, missing rows, an early follow-up, a held lock and an outage.
+// It must
 // write once, or refuse and then write on the retry.
 
 namespace RedisLock\Symfony\Tests\QuickStart;

@@ -1,6 +1,8 @@
 <?php
 
-/* The daemon of docs/extension/workers.md still has its lock after its parent has ended, so a second one cannot start. */
+/*
+ * The daemon of docs/extension/workers.md still has its lock after its parent has ended, so a second one cannot start.
+ */
 
 declare(strict_types=1);
 
