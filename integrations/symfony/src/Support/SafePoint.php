@@ -5,6 +5,7 @@ namespace RedisLock\Symfony\Support;
 
 use Closure;
 use RedisLock\Common\Support\MethodTable;
+use ReflectionClass;
 use Symfony\Component\EventDispatcher\EventDispatcherInterface;
 use Symfony\Component\Mailer\Event\MessageEvent;
 use Symfony\Component\Messenger\Envelope;
@@ -118,6 +119,14 @@ final class SafePoint
 
 	private static function isFramework(string $class): bool
 	{
-		return str_starts_with($class, 'Symfony\\') || str_starts_with($class, 'Doctrine\\');
+		if (!str_starts_with($class, 'Symfony\\') && !str_starts_with($class, 'Doctrine\\')) {
+			return false;
+		}
+		if (!str_contains($class, '@anonymous') || !class_exists($class)) {
+			return true;
+		}
+		// An anonymous class is named after its parent or interface, so only its file tells whose it is.
+		$vendor = dirname((string) (new ReflectionClass(Envelope::class))->getFileName(), 3);
+		return str_starts_with((string) (new ReflectionClass($class))->getFileName(), $vendor . DIRECTORY_SEPARATOR);
 	}
 }
