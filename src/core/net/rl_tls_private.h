@@ -38,8 +38,11 @@ void rl_tls_session_refuse(const SSL_CTX *settings, const rl_endpoint *endpoint,
 /* A session for a connection to this server. The caller frees it. NULL: there is none. */
 SSL_SESSION *rl_tls_session_take(const SSL_CTX *settings, const rl_endpoint *endpoint);
 
-/* Whether PHP's streams would find this host name or IP address in the certificate. */
-bool rl_tls_has_name(X509 *certificate, const char *name);
+/*
+ * Whether PHP's streams would find this name or IP address in the certificate. They ignore a dot at the end of a host,
+ * but not at the end of a peer_name.
+ */
+bool rl_tls_has_name(X509 *certificate, const char *name, bool is_host);
 
 /*
  * Writes a message to problem: what failed, its value if it has one, and the reason that OpenSSL gives, or

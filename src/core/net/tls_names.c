@@ -75,9 +75,10 @@ static bool has_common_name(const X509 *certificate, span name)
 	return index >= 0 && matches(span_of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index))), name);
 }
 
-bool rl_tls_has_name(X509 *certificate, const char *name)
+bool rl_tls_has_name(X509 *certificate, const char *name, bool is_host)
 {
-	span wanted = without_final_dot((span) {name, strlen(name)});
+	const span given = {name, strlen(name)};
+	const span wanted = is_host ? without_final_dot(given) : given;
 	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
 	bool found = X509_check_ip_asc(certificate, name, 0) == 1, replaces_common_name = false;
 
