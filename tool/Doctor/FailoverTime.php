@@ -9,6 +9,9 @@ final class FailoverTime
 	/** With less, a slow command would cause a failover. */
 	public const ADVISED_MS = 5000;
 
+	/** A generous time for the servers to agree on the failure, and to promote a replica. */
+	private const ELECTION_MS = 5000;
+
 	/**
 	 * @param string $setting the one that says how long a master may be silent before its failover begins
 	 * @param string $lower the remedy that sets it to ADVISED_MS
@@ -16,7 +19,8 @@ final class FailoverTime
 	 */
 	public static function findings(Patient $patient, string $node, string $setting, int $ms, string $lower): iterable
 	{
-		$needed = 3 * $ms / 1000;
+		// A lock survives an outage of just under half its TTL. With a short setting, the election counts for much.
+		$needed = max(3 * $ms, 2 * ($ms + self::ELECTION_MS)) / 1000;
 		if ($needed <= $patient->ttl) {
 			return;
 		}
