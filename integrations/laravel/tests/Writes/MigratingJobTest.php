@@ -23,7 +23,7 @@ final class MigratingJobTest extends DatabaseTestCase
 	{
 		$this->useDatabase($kind);
 		Schema::drop('redislock_fences');
-		$this->assertRemedyWorks(fn () => self::migrate('migrate'), '#a-missing-fence-table');
+		$this->assertRemedyWorks(fn () => self::migrate('migrate'), '#the-table-redislock_fences-is-missing');
 	}
 
 	#[TestWith(['pgsql'])]
@@ -32,7 +32,7 @@ final class MigratingJobTest extends DatabaseTestCase
 	{
 		$this->useDatabase($kind);
 		Artisan::call('migrate:install');
-		$this->assertRemedyWorks(fn () => self::migrate('migrate:fresh'), '#a-missing-fence-table');
+		$this->assertRemedyWorks(fn () => self::migrate('migrate:fresh'), '#the-table-redislock_fences-is-missing');
 	}
 
 	private static function migrate(string $command): int
