@@ -16,7 +16,7 @@ final class Wiring
 	 * @param bool $usesStore a service other than those resources asks for the bundle's LockFactory or LockStore
 	 * @param bool $locksMessages the bundle's middleware exists, or one that the application has built
 	 * @param list<class-string> $messages the known classes of messages that name a lock
-	 * @param bool $usesFences a message has a lock, or a service asks for Fenced or Once
+	 * @param bool $takesLocks a message has a lock, or a service asks for Fenced. Once needs no Redis
 	 * @param bool $isDebug the kernel is in debug mode, as it is in development and in tests
 	 */
 	public function __construct(
@@ -26,7 +26,7 @@ final class Wiring
 		public readonly bool $usesSemaphores,
 		public readonly bool $locksMessages,
 		public readonly array $messages,
-		public readonly bool $usesFences,
+		public readonly bool $takesLocks,
 		public readonly bool $isDebug,
 	) {
 	}

@@ -67,7 +67,7 @@ final class ServerCheck
 	/** An application without redislock.dsn may have its DSNs in framework.lock, or take no lock at all. */
 	private function usesClient(): bool
 	{
-		return $this->settings->get('dsn') !== null || $this->wiring->usesFences || $this->wiring->usesStore
+		return $this->settings->get('dsn') !== null || $this->wiring->takesLocks || $this->wiring->usesStore
 			|| $this->wiring->usesSemaphores
 			|| array_intersect($this->wiring->resources->all(), ['redislock', Client::class, LockStore::class]) !== [];
 	}

@@ -14,9 +14,11 @@ use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Symfony\Tests\Fence\Webhook\RefundWebhook;
 use RedisLock\Symfony\Tests\Fence\Webhook\WebhookTestCase;
 use RedisLock\Tests\Support\Php;
+use stdClass;
 use Symfony\Bundle\FrameworkBundle\Console\Application;
 use Symfony\Component\Console\Tester\CommandTester;
 use Symfony\Component\HttpFoundation\Request;
+use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 use TypeError;
 use ValueError;
 
@@ -33,6 +35,15 @@ final class OnceServiceTest extends WebhookTestCase
 			proc_close($process);
 		}
 		parent::tearDown();
+	}
+
+	public function testAWorkerNeedsNoRedisServer(): void
+	{
+		$this->start('lockless');
+		$this->app->service('messenger.default_bus')->dispatch(new stdClass(), [new TransportNamesStamp('broker')]);
+		$worker = new CommandTester((new Application($this->app))->find('messenger:consume'));
+		$this->assertSame(0, $worker->execute(['receivers' => ['broker'], '--limit' => 1, '--no-reset' => true]));
+		$this->assertNotNull($this->app->service('logger')->first('Error thrown while handling message'));
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]

@@ -20,6 +20,7 @@ use Symfony\Component\HttpKernel\Kernel as BaseKernel;
  * An application with two databases, two entity managers on the first, and Doctrine's caches. Its environment says
  * what else it has: "web" has no Messenger and no setting of ours, "unused" does not even use Once, "bus" has
  * Messenger, "guide" has also the handlers of the manual, and "prefixed" has fence_by_prefix and doctrine_transaction.
+ * "lockless" has Messenger, but no handler and no DSN.
  */
 final class Kernel extends BaseKernel
 {
@@ -71,7 +72,7 @@ final class Kernel extends BaseKernel
 			'php_errors' => ['log' => true],
 			'scheduler' => false,
 			'cache' => ['pools' => ['doctrine_pool' => ['adapter' => 'cache.adapter.filesystem']]],
-			'messenger' => !$hasBus ? false : [
+			'messenger' => !$hasBus && $this->environment !== 'lockless' ? false : [
 				'buses' => ['bus' => $bus],
 				'failure_transport' => 'failed',
 				'transports' => [
@@ -104,6 +105,7 @@ final class Kernel extends BaseKernel
 		]);
 		$container->extension('redislock', match ($this->environment) {
 			'web', 'unused' => ['dsn' => '%env(MISSING_DSN)%', 'messenger' => false],
+			'lockless' => [],
 			'bus', 'guide' => ['dsn' => '%env(REDISLOCK_DSN)%', 'fence_connections' => ['default']],
 			'prefixed' => ['dsn' => '%env(REDISLOCK_DSN)%?prefix=shop:', 'fence_by_prefix' => true],
 		});
