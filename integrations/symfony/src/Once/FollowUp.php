@@ -10,7 +10,7 @@ use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\LockFactory;
 
 /**
- * A message of a once() callback that has passed the deduplication, until it is clear whether it stays queued.
+ * A message that has passed the deduplication in the transaction of once(), until it is clear whether it stays queued.
  *
  * @internal
  */
@@ -22,7 +22,7 @@ final class FollowUp
 	private bool $isElsewhere = false;
 
 	public function __construct(
-		public readonly OnceCall $call,
+		private readonly OnceCall $call,
 		public readonly Key $key,
 		private readonly LockFactory $locks,
 		private readonly Mark $mark,
@@ -34,10 +34,8 @@ final class FollowUp
 		$this->mayBeUndone ??= $this->call->watchWrites();
 	}
 
-	/** @param bool $isHandled sync:// has handled it, so it waits in no queue */
-	public function afterSend(bool $isHandled): void
+	public function afterSend(): void
 	{
-		$this->mark->isQueued = !$isHandled;
 		if ($this->mayBeUndone !== null && !($this->mayBeUndone)()) {
 			$this->isElsewhere = true;
 			$this->mark->remove();
@@ -50,7 +48,6 @@ final class FollowUp
 			return;
 		}
 		if (!$isCommitted) {
-			$this->mark->isQueued = false;
 			// If this throws, the mark stays, and the retry sends its message as it does after a kill.
 			$this->locks->createLockFromKey($this->key, autoRelease: false)->release();
 		}

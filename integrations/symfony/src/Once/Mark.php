@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Once;
 
 use RedisLock\Symfony\Writes\OnceCall;
+use Symfony\Component\Lock\Exception\LockConflictedException;
 use Symfony\Component\Lock\Exception\LockReleasingException;
 use Symfony\Component\Lock\LockFactory;
 use Symfony\Component\Lock\LockInterface;
@@ -18,53 +19,72 @@ use Symfony\Component\Lock\LockInterface;
  */
 final class Mark
 {
-	/** In seconds. The mark is set before the deduplication lock is taken, and must not expire before it. */
-	private const MARGIN = 60.0;
-
-	/** Whether this attempt has queued such a message. After a kill, that stands in for the deduplication lock. */
-	public bool $isQueued = false;
+	/**
+	 * Once a dead attempt's mark is found, this name replaces that of the deduplication lock, which it may still hold.
+	 * No later attempt uses the same name, so a lock with it may outlive that mark.
+	 */
+	public ?string $substitute = null;
 
 	/** Workers of different releases find each other's marks by this name. */
 	private readonly string $name;
 
+	private ?LockFactory $locks = null;
+
 	private ?LockInterface $lock = null;
+
+	private ?float $ttl = null;
 
 	/** How many dispatches of this attempt need the mark. */
 	private int $users = 0;
 
-	private bool $isLeftOver = false;
-
 	/** @param string $resource the name of the deduplication lock */
-	public function __construct(private readonly LockFactory $locks, OnceCall $call, string $resource)
+	public function __construct(OnceCall $call, private readonly string $resource)
 	{
 		$this->name = 'redislock-once-' . hash('sha256', serialize([$call->connection, $call->id, $resource]));
 	}
 
-	/**
-	 * @param float|null $ttl that of the deduplication lock
-	 * @return bool false if an earlier attempt has left the mark
-	 */
-	public function set(?float $ttl): bool
+	/** Takes the store and the TTL of the deduplication lock. The store might refuse a longer TTL, as a quorum does. */
+	public function set(LockFactory $locks, ?float $ttl): void
 	{
-		if ($this->users === 0 && !$this->isLeftOver) {
-			$this->lock = $this->locks->createLock($this->name, $ttl ? $ttl + self::MARGIN : null, autoRelease: false);
-			$this->isLeftOver = !$this->lock->acquire();
+		if ($this->substitute === null && ($this->users === 0 || $locks !== $this->locks)) {
+			$this->release();
+			$lock = $locks->createLock($this->name, $ttl, autoRelease: false);
+			if ($lock->acquire()) {
+				[$this->locks, $this->lock, $this->ttl] = [$locks, $lock, $ttl];
+			} else {
+				$this->substitute = "$this->resource:" . bin2hex(random_bytes(8));
+			}
 		}
-		if (!$this->isLeftOver) {
-			$this->users++;
+		$this->users++;
+	}
+
+	/** Call it after the deduplication lock was taken, so that the mark does not expire first. */
+	public function renew(): void
+	{
+		try {
+			// Without a TTL, the store chooses one, and Symfony cannot refresh the lock.
+			if ($this->ttl) {
+				$this->lock?->refresh();
+			}
+		} catch (LockConflictedException) {
+			// The TTL is shorter than this dispatch, so the deduplication lock will not last until a retry either.
 		}
-		return !$this->isLeftOver;
 	}
 
 	public function remove(): void
 	{
-		if ($this->isLeftOver || --$this->users > 0) {
-			return;
+		if (--$this->users === 0) {
+			$this->release();
 		}
+	}
+
+	private function release(): void
+	{
 		try {
 			$this->lock?->release();
 		} catch (LockReleasingException) {
 			// A mark that stays can only repeat a message, so this must not fail the callback. The lock logs it.
 		}
+		$this->lock = null;
 	}
 }

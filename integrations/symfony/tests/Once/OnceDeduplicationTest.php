@@ -9,12 +9,15 @@ use DomainException;
 use PHPUnit\Framework\Attributes\DataProviderExternal;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Client;
 use RedisLock\Symfony\Tests\Fence\App\Codec;
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\FenceTestCase;
 use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Symfony\Tests\Support\Child;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Tests\Support\Environment;
+use RedisServer;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
@@ -82,12 +85,76 @@ final class OnceDeduplicationTest extends FenceTestCase
 		$redis = Redis::shared()->predis();
 		Child::fork($kill)->wait();
 		[$mark] = array_values(preg_grep('/fence/', $redis->keys('*redislock-once-*'), PREG_GREP_INVERT));
-		$this->assertGreaterThan($redis->pttl('redislock:async') + 1000, $redis->pttl($mark));
 		$this->assertSame(1, $redis->del('redislock:async'));
 		Child::fork($kill)->wait();
 		$this->assertSame(1, $redis->del($mark));
 		$this->step($this->send(...));
 		$this->assertSame(1, $this->queued());
+	}
+
+	public function testTheMarkOutlivesALockThatIsTakenLate(): void
+	{
+		$this->startWithSlowMiddleware();
+		$this->step(function (): void {
+			$this->send();
+			$redis = Redis::shared()->predis();
+			[$mark] = array_values(preg_grep('/fence/', $redis->keys('*redislock-once-*'), PREG_GREP_INVERT));
+			// The time stands still inside a script.
+			$lead = "return redis.call('pttl', KEYS[1]) - redis.call('pttl', KEYS[2])";
+			$this->assertGreaterThanOrEqual(0, $redis->eval($lead, 2, $mark, 'redislock:async'));
+		});
+	}
+
+	#[TestWith([null])]
+	#[TestWith([0.1])]
+	public function testAMarkThatCannotBeRenewedDoesNotFailTheDispatch(?float $ttl): void
+	{
+		$this->startWithSlowMiddleware();
+		$this->step(fn () => $this->app->queue(new Work(), new DeduplicateStamp('async', $ttl)));
+		$this->assertSame(1, $this->queued());
+	}
+
+	public function testItMayHaveTheLongestTtlOfAQuorum(): void
+	{
+		$servers = [RedisServer::start(), RedisServer::start(), RedisServer::start()];
+		$this->start();
+		Environment::export(['REDISLOCK_DSN' => implode(',', array_map(static fn ($one) => $one->dsn(), $servers))]);
+		$this->app->service(Client::class)->initializeQuorum();
+		$send = fn () => $this->app->queue(new Work(), new DeduplicateStamp('async', 120.0));
+		$this->failAfter($send);
+		$this->step($send);
+		$send();
+		$this->assertSame(1, $this->queued());
+	}
+
+	#[TestWith(['throw', 'async'])]
+	#[TestWith(['kill', 'async'])]
+	#[TestWith(['throw', 'discard'])]
+	public function testOneAfterOnceInTheSameTransactionIsSentOnce(string $failure, string $transport): void
+	{
+		$settings = ['once' => true, 'lock' => 'redislock', 'middleware' => ['doctrine_transaction']];
+		$this->app = $this->shop('pgsql', $settings);
+		$attempt = fn (Closure $end) => $this->app->dispatch(new Work(fn () =>
+			[$this->step(static fn () => null), $this->send($transport), $end()]));
+		if ($failure === 'kill') {
+			$this->app->db->close();
+			Child::fork(static fn () => $attempt(static fn () => posix_kill(getmypid(), SIGKILL)))->wait();
+		} else {
+			$this->failureOf(static fn () => $attempt(static fn () => throw new DomainException()));
+		}
+		$attempt(static fn () => null);
+		$this->send($transport);
+		$this->assertSame(1, $this->queued() + count($this->app->service('messenger.transport.discard')->getSent()));
+	}
+
+	public function testALaterTransactionIsLeftToSymfony(): void
+	{
+		$this->start();
+		$this->app->db->transactional(fn () => $this->step(static fn () => null));
+		$this->app->db->transactional(function (): void {
+			$this->send();
+			$this->assertSame([], Redis::shared()->predis()->keys('*redislock-once-*'));
+		});
 	}
 
 	public function testAfterAKillAFailedDispatchCanBeRepeated(): void
@@ -116,6 +183,20 @@ final class OnceDeduplicationTest extends FenceTestCase
 		$this->failureOf(fn () => $attempt(fn () => [$this->send(), throw new DomainException()]));
 		$attempt($this->send(...));
 		$this->assertSame(1, $this->queued());
+		$this->assertNull($this->app->service('logger')->first('too early'));
+		$this->assertNotNull($this->app->service('logger')->first('the message is lost'));
+	}
+
+	public function testANestedCallWarnsIfOnlyTheOuterOneCoversItsMessage(): void
+	{
+		$second = ['connections' => ['second' => ['url' => '%env(DATABASE_URL)%']]];
+		$fenced = ['redislock' => ['fence_connections' => ['default', 'second']]];
+		$this->app = $this->shop('pgsql', ['once' => true, 'lock' => 'redislock', ...$second, ...$fenced]);
+		$once = $this->app->service('once');
+		$once->run('a', fn () => $once->run('b', $this->send(...)), 'second');
+		$this->assertNull($this->app->service('logger')->first('Work was queued'));
+		$once->run('c', fn () => $once->run('d', fn () => $this->app->queue(new Work()), 'second'));
+		$this->assertNotNull($this->app->service('logger')->first('the message is lost'));
 	}
 
 	public function testAMessageThatStaysQueuedIsStillDeduplicated(): void
@@ -139,6 +220,14 @@ final class OnceDeduplicationTest extends FenceTestCase
 	private function start(string $driver = 'sqlite'): void
 	{
 		$this->app = $this->shop($driver, ['once' => true, 'lock' => 'redislock']);
+	}
+
+	private function startWithSlowMiddleware(): void
+	{
+		$middleware = ['dispatch_after_current_bus', 'outer', 'deduplicate_middleware', 'send_message'];
+		$bus = ['messenger' => ['buses' => ['bus' => ['default_middleware' => false]]], 'middleware' => $middleware];
+		$this->app = $this->shop('sqlite', ['once' => true, 'lock' => 'redislock', ...$bus]);
+		$this->app->service('outer')->around = static fn ($message, $next) => [usleep(200_000), $next($message)][1];
 	}
 
 	private function send(string $transport = 'async'): void

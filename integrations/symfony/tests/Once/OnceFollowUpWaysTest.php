@@ -69,6 +69,10 @@ final class OnceFollowUpWaysTest extends FenceTestCase
 		))];
 		yield 'in Unfenced::run()' => [[], static fn (Shop $shop) => Unfenced::run(static fn () => $send($shop))];
 		yield 'without our middleware' => [['redislock' => ['messenger' => ['enabled' => false]]], $send];
+		foreach (['child', 'inline', 'factory'] as $kind) {
+			yield "a bus of its own: $kind" => [['deduplicating' => $kind], static fn (Shop $shop) =>
+				$shop->service('own_bus')->dispatch(self::followUp('async'))];
+		}
 		if (!class_exists(BatchDispatcher::class)) {
 			return;
 		}
@@ -105,7 +109,7 @@ final class OnceFollowUpWaysTest extends FenceTestCase
 
 	public static function waysIntoTheTransaction(): iterable
 	{
-		$names = ['a decorated transport', 'a batch', 'an outbox', 'a batch in an outbox'];
+		$names = ['a decorated transport', 'a batch', 'an outbox', 'a batch in an outbox', 'a bus of its own: child'];
 		return array_intersect_key([...self::ways()], array_flip($names));
 	}
 
@@ -131,6 +135,14 @@ final class OnceFollowUpWaysTest extends FenceTestCase
 		}
 		$this->rollBack($shop, static fn () => [$write(), $shop->dispatch(self::followUp('discard')), $write()]);
 		$this->assertSame(['redislock:receipt'], self::locks());
+	}
+
+	/** A transport that hides its write looks like a broker, so the warning must not only speak of repeats. */
+	public function testTheWarningForABrokerNamesTheRiskOfALoss(): void
+	{
+		$shop = $this->start([]);
+		$shop->service('once')->run('id', static fn () => $shop->dispatch(self::followUp('discard')));
+		$this->assertNotNull($shop->service('logger')->first('a rollback can also lose it'));
 	}
 
 	private static function followUp(string ...$transports): Envelope

@@ -1,0 +1,179 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Once;
+
+use Closure;
+use RedisLock\Symfony\Support\ClosureMiddleware;
+use RedisLock\Symfony\Writes\OnceCall;
+use Symfony\Component\Lock\Key;
+use Symfony\Component\Lock\LockFactory;
+use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Event\MessageSentToTransportsEvent;
+use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
+use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
+use Symfony\Component\Messenger\Middleware\StackInterface;
+use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
+use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+use Symfony\Component\Messenger\Stamp\SentStamp;
+use WeakMap;
+
+/**
+ * A rollback of once() removes a message from doctrine://, but not the lock of its DeduplicateStamp, so Symfony would
+ * drop the retry's message as a duplicate.
+ *
+ * A rollback therefore releases that lock, unless the message was seen to go elsewhere: Messenger has reported it as
+ * sent, and the sending has left nothing in a transaction. So an unknown way of sending repeats a message instead of
+ * losing it.
+ *
+ * @internal
+ */
+final class FollowUps
+{
+	/** Messenger 8.2 takes a new lock for a received message that has this stamp. */
+	private const REDISPATCH = 'Symfony\Component\Messenger\Stamp\RedispatchStamp';
+
+	/** @var WeakMap<OnceCall, array<string, Mark>> by the name of the deduplication lock */
+	private WeakMap $marks;
+
+	/** @var array<int, FollowUp> those that Messenger has not reported as sent, by the object id of their key */
+	private array $unsent = [];
+
+	/** @param LockFactory|null $locks that of Symfony's own service. We assume it for a middleware that we cannot see */
+	public function __construct(private readonly ?LockFactory $locks)
+	{
+		$this->marks = new WeakMap();
+	}
+
+	/**
+	 * Sets the mark at the start of a bus, because the container does not show every middleware that deduplicates.
+	 * onSend() then finds the lock that such a middleware has taken.
+	 *
+	 * @param Closure(Envelope): Envelope $dispatch
+	 */
+	public function dispatch(Envelope $envelope, Closure $dispatch): Envelope
+	{
+		$call = self::callOf($envelope);
+		if ($call === null || $this->locks === null) {
+			return $dispatch($envelope);
+		}
+		[$envelope, $mark] = $this->mark($call, $envelope, $this->locks);
+		try {
+			return $this->afterDispatch($dispatch($envelope));
+		} finally {
+			$mark->remove();
+		}
+	}
+
+	/** @param LockFactory $locks that of the middleware */
+	public function deduplicate(
+		MiddlewareInterface $middleware,
+		LockFactory $locks,
+		Envelope $envelope,
+		StackInterface $stack,
+	): Envelope {
+		$call = self::callOf($envelope);
+		if ($call === null) {
+			return $middleware->handle($envelope, $stack);
+		}
+		[$envelope, $mark] = $this->mark($call, $envelope, $locks);
+		$isDropped = true;
+		$rest = function (Envelope $locked) use ($call, $locks, $envelope, $mark, $stack, &$isDropped): Envelope {
+			$isDropped = false;
+			// Messenger may have replaced the stamp. Only the new key has the lock's owner token.
+			$key = ($locked->last(DeduplicateStamp::class) ?? self::stamp($envelope))->getKey();
+			$this->follow($call, $key, $locks, $mark);
+			return $this->afterDispatch($stack->next()->handle($locked, $stack));
+		};
+		// An acquire that throws may have taken the lock, so the mark then stays.
+		$result = $middleware->handle($envelope, ClosureMiddleware::stack($rest));
+		if ($isDropped) {
+			$mark->remove();
+		}
+		return $result;
+	}
+
+	public function onSend(SendMessageToTransportsEvent $event): void
+	{
+		$envelope = $event->getEnvelope();
+		$call = self::callOf($envelope);
+		if ($call !== null && $this->locks !== null && $this->find($envelope) === null) {
+			// No decorated middleware has seen this message.
+			[, $mark] = $this->mark($call, $envelope, $this->locks);
+			$this->follow($call, self::stamp($envelope)->getKey(), $this->locks, $mark);
+		}
+		$this->find($envelope)?->beforeSend();
+	}
+
+	public function onSent(MessageSentToTransportsEvent $event): void
+	{
+		$this->afterSend($event->getEnvelope());
+	}
+
+	/** Returns null unless the message takes a deduplication lock in the transaction of a once() call. */
+	private static function callOf(Envelope $envelope): ?OnceCall
+	{
+		$takesLock = $envelope->last(DeduplicateStamp::class) !== null
+			&& ($envelope->last(ReceivedStamp::class) === null || isset($envelope->all()[self::REDISPATCH]));
+		// Most requests need not load that class.
+		return $takesLock && class_exists(OnceCall::class, autoload: false) ? OnceCall::innermost() : null;
+	}
+
+	private static function stamp(Envelope $envelope): DeduplicateStamp
+	{
+		$stamp = $envelope->last(DeduplicateStamp::class);
+		assert($stamp !== null);
+		return $stamp;
+	}
+
+	/** @return array{Envelope, Mark} the message has another key if a dead attempt may hold the lock of its own */
+	private function mark(OnceCall $call, Envelope $envelope, LockFactory $locks): array
+	{
+		$stamp = self::stamp($envelope);
+		$name = (string) $stamp->getKey();
+		$this->marks[$call] ??= [];
+		$mark = $this->marks[$call][$name] ??= new Mark($call, $name);
+		$mark->set($locks, $stamp->getTtl());
+		if ($mark->substitute === null) {
+			return [$envelope, $mark];
+		}
+		$stamp = new DeduplicateStamp($mark->substitute, $stamp->getTtl(), $stamp->onlyDeduplicateInQueue());
+		return $this->mark($call, $envelope->withoutAll(DeduplicateStamp::class)->with($stamp), $locks);
+	}
+
+	private function follow(OnceCall $call, Key $key, LockFactory $locks, Mark $mark): void
+	{
+		$followUp = $this->unsent[spl_object_id($key)] = new FollowUp($call, $key, $locks, $mark);
+		$listener = function (bool $isCommitted) use ($followUp, $key): void {
+			unset($this->unsent[spl_object_id($key)]);
+			$followUp->afterTransaction($isCommitted);
+		};
+		$call->afterTransaction('follow-up ' . spl_object_id($followUp), $listener);
+		$mark->renew();
+	}
+
+	/** Messenger 7.3 has no MessageSentToTransportsEvent. It has no batches either, so the result stands in for it. */
+	private function afterDispatch(Envelope $result): Envelope
+	{
+		if (!class_exists(MessageSentToTransportsEvent::class) && $result->last(SentStamp::class) !== null) {
+			$this->afterSend($result);
+		}
+		return $result;
+	}
+
+	private function afterSend(Envelope $envelope): void
+	{
+		$followUp = $this->find($envelope);
+		if ($followUp !== null) {
+			unset($this->unsent[spl_object_id($followUp->key)]);
+			$followUp->afterSend();
+		}
+	}
+
+	private function find(Envelope $envelope): ?FollowUp
+	{
+		$key = $envelope->last(DeduplicateStamp::class)?->getKey();
+		return $key === null ? null : $this->unsent[spl_object_id($key)] ?? null;
+	}
+}
