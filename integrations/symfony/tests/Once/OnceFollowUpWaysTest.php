@@ -69,10 +69,13 @@ final class OnceFollowUpWaysTest extends FenceTestCase
 		))];
 		yield 'in Unfenced::run()' => [[], static fn (Shop $shop) => Unfenced::run(static fn () => $send($shop))];
 		yield 'without our middleware' => [['redislock' => ['messenger' => ['enabled' => false]]], $send];
+		$onOwnBus = static fn (Shop $shop) => $shop->service('own_bus')->dispatch(self::followUp('async'));
 		foreach (['child', 'inline', 'factory'] as $kind) {
-			yield "a bus of its own: $kind" => [['deduplicating' => $kind], static fn (Shop $shop) =>
-				$shop->service('own_bus')->dispatch(self::followUp('async'))];
+			yield "a bus of its own: $kind" => [['deduplicating' => $kind], $onOwnBus];
 		}
+		// A mark in the default store would die with its process.
+		$stores = ['default' => 'flock', 'other' => 'redislock'];
+		yield 'a bus with another store' => [['deduplicating' => 'other', 'lock' => $stores], $onOwnBus];
 		if (!class_exists(BatchDispatcher::class)) {
 			return;
 		}
