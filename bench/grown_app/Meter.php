@@ -20,7 +20,7 @@ final class Meter
 
 	public readonly Database $database;
 
-	/** "control", "last release" or "this tree". */
+	/** "control" or "this tree". */
 	public readonly string $column;
 
 	public function __construct()
@@ -29,10 +29,10 @@ final class Meter
 		$this->database = new Database($driver);
 	}
 
-	/** Registers a loader for the packages of this column, which comes before Composer's. */
+	/** Registers a loader for the packages of this tree, which comes before Composer's. */
 	public function loadPackages(): void
 	{
-		$root = $this->column === 'last release' ? getenv('BENCH_FOLDER') . '/release' : dirname(__DIR__, 2);
+		$root = dirname(__DIR__, 2);
 		spl_autoload_register(static function (string $class) use ($root): void {
 			if (preg_match('/^RedisLock.(Laravel|Symfony|Pdo|Common).(.+)/', $class, $match) === 1) {
 				$file = "$root/integrations/" . strtolower($match[1]) . '/src/' . strtr($match[2], '\\', '/') . '.php';

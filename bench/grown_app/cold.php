@@ -71,19 +71,19 @@ function medians(array $columns, int $decimals): string
 
 /**
  * @param array<string, list<float>> $columns
- * @return float the median of each round's ratio between this tree and another column
+ * @return float the median of each round's ratio between this tree and the control
  */
-function ratio(array $columns, string $peer): float
+function ratio(array $columns): float
 {
 	$divide = static fn (float $ours, float $theirs): float => $ours / $theirs;
-	return median(array_map($divide, $columns['this tree'], $columns[$peer]));
+	return median(array_map($divide, $columns['this tree'], $columns['control']));
 }
 
 /** @param list<string> $applications */
 function showRequests(string $title, string $driver, array $applications): void
 {
 	echo "\n| $title | round trips | the database's processor time, ms | relative to the control "
-		. "| the request's time, ms | relative to the last release |\n|---|---|---|---|---|---|\n";
+		. "| the request's time, ms | relative to the control |\n|---|---|---|---|---|---|\n";
 	foreach ($applications as $application) {
 		foreach (timeRequests($application, $driver) as $name => $costs) {
 			printf(
@@ -91,15 +91,15 @@ function showRequests(string $title, string $driver, array $applications): void
 				$name,
 				medians($costs['round trips'], 0),
 				medians($costs['processor'], 2),
-				ratio($costs['processor'], 'control'),
+				ratio($costs['processor']),
 				medians($costs['elapsed'], 1),
-				ratio($costs['elapsed'], 'last release'),
+				ratio($costs['elapsed']),
 			);
 		}
 	}
 }
 
-echo 'A cell with three figures has the ', implode(' / ', COLUMNS), ".\n";
+echo 'A cell with two figures has the ', implode(' / ', COLUMNS), ".\n";
 foreach (array_slice($_SERVER['argv'], 1) as $driver) {
 	$database = new Database($driver);
 	$relay = startRelay($database, DELAY_MICROSECONDS);

@@ -8,7 +8,7 @@ namespace RedisLock\Bench\Grown;
 
 use RuntimeException;
 
-const COLUMNS = ['control', 'last release', 'this tree'];
+const COLUMNS = ['control', 'this tree'];
 
 /** @return list<string> */
 function php(): array
