@@ -187,9 +187,14 @@ function measure(string $column): array
 		'valgrind', '-q', '--tool=callgrind', '--smc-check=all-non-file', '--dump-before=getppid',
 		'--callgrind-out-file=' . getenv('BENCH_FOLDER') . '/callgrind.%p',
 	];
+	$php = explode("\n", trim((string) getenv('BENCH_PHP')));
+	if ($column === 'last release') {
+		// Its packages may refuse this tree's extension.
+		$php = str_replace(getenv('BENCH_FOLDER') . '/redislock.so', getenv('BENCH_RELEASE') . '/redislock.so', $php);
+	}
 	$command = [
 		...$callgrind,
-		...explode("\n", trim((string) getenv('BENCH_PHP'))),
+		...$php,
 		// Code from the file cache runs at another speed than code that has just been compiled.
 		'-d', 'opcache.file_cache=', '-d', 'opcache.file_cache_only=0', '-d', 'opcache.file_update_protection=0',
 		'-d', 'redislock.timeout=30', __FILE__, $column,
@@ -223,7 +228,7 @@ if ($column === null) {
 	exit($isUnnoticed && $isSmall ? 0 : 1);
 }
 if ($column === 'last release') {
-	foreach (glob(getenv('BENCH_FOLDER') . '/release/integrations/*/src') ?: [] as $folder) {
+	foreach (glob(getenv('BENCH_RELEASE') . '/integrations/*/src') ?: [] as $folder) {
 		$loader->setPsr4('RedisLock\\' . ucfirst(basename(dirname($folder))) . '\\', $folder);
 	}
 }
