@@ -195,8 +195,8 @@ const char *php_redislock_prefix_refusal(void)
 	if (variable != NULL) {
 		refusal = php_redislock_prefix_variable_refusal(ZSTR_VAL(variable));
 		zend_string_release(variable);
-	} else if (refused_at_start != NULL && strcmp(ZSTR_VAL(refused_at_start), REDISLOCK_G(prefix)) == 0) {
-		refusal = php_redislock_prefix_variable_refusal(REDISLOCK_G(prefix));
+	} else if (refused_at_start != NULL && strstr(REDISLOCK_G(prefix), ZSTR_VAL(refused_at_start)) != NULL) {
+		refusal = php_redislock_prefix_variable_refusal(ZSTR_VAL(refused_at_start));
 	}
 	return refusal != NULL && has_prefix_from_console() ? NULL : refusal;
 }

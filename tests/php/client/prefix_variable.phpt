@@ -50,6 +50,8 @@ check(str_contains($lock($quoted, $odd + $console), 'begins or ends with a quote
 // PHP-FPM hides its environment from its workers, after it has expanded php.ini.
 $hide = 'putenv("REDISLOCK_PREFIX"); unset($_SERVER["REDISLOCK_PREFIX"], $_ENV["REDISLOCK_PREFIX"]);';
 check(str_contains($lock($quoted, $odd, before: $hide), 'with a quote'), 'a variable that is hidden after the start');
+$output = $lock('"${REDISLOCK_PREFIX}locks:"', $odd, before: $hide);
+check(str_contains($output, 'with a quote'), 'as a part of the prefix', seen: $output);
 same('created "shop:"', $lock('"shop:"', $odd, before: $hide), 'a hidden variable that php.ini does not use');
 
 foreach (['shop:', 'my shop:', "joe's:", 'shop#1:', '#1:', 'a$b:', '{shop}:'] as $value) {
@@ -62,4 +64,4 @@ same($kept, $lock($quoted, $odd + ['REDISLOCK_CONSOLE' => 'REDISLOCK_PREFIX']), 
 unlink($file);
 done();
 --EXPECTF--
-%S26 checks passed
+%S27 checks passed
