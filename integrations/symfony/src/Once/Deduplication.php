@@ -10,13 +10,13 @@ use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 
 /**
- * Decorates deduplicate_middleware, so that FollowUps sees each message that takes a lock there.
+ * Wraps deduplicate_middleware on a bus, so that FollowUps sees each message that takes a lock there.
  *
  * @internal
  */
 final class Deduplication implements MiddlewareInterface
 {
-	/** @param LockFactory $locks that of the decorated middleware */
+	/** @param LockFactory $locks that of the wrapped middleware */
 	public function __construct(
 		private readonly MiddlewareInterface $inner,
 		private readonly LockFactory $locks,

@@ -10,13 +10,13 @@ use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\LockFactory;
 
 /**
- * A message that has passed the deduplication in the transaction of once(), until it is clear whether it stays queued.
+ * A message of a once() callback that has passed the deduplication, until it is clear whether it stays queued.
  *
  * @internal
  */
 final class FollowUp
 {
-	/** @var (Closure(): bool)|null whether a rollback could undo the sending. null: that has not begun */
+	/** @var (Closure(): bool)|null whether a rollback could undo the sending. null: none is under way */
 	private ?Closure $mayBeUndone = null;
 
 	private bool $isElsewhere = false;
@@ -40,6 +40,8 @@ final class FollowUp
 			$this->isElsewhere = true;
 			$this->mark->remove();
 		}
+		// A callback may send thousands of messages, and each of these objects stays until the commit.
+		$this->mayBeUndone = null;
 	}
 
 	public function afterTransaction(bool $isCommitted): void

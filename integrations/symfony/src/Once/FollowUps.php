@@ -99,7 +99,7 @@ final class FollowUps
 		$envelope = $event->getEnvelope();
 		$call = self::callOf($envelope);
 		if ($call !== null && $this->locks !== null && $this->find($envelope) === null) {
-			// No decorated middleware has seen this message.
+			// No wrapped middleware has seen this message.
 			[, $mark] = $this->mark($call, $envelope, $this->locks);
 			$this->follow($call, self::stamp($envelope)->getKey(), $this->locks, $mark);
 		}
@@ -111,7 +111,7 @@ final class FollowUps
 		$this->afterSend($event->getEnvelope());
 	}
 
-	/** Returns null unless the message takes a deduplication lock in the transaction of a once() call. */
+	/** Returns null unless the message takes a deduplication lock inside a once() callback. */
 	private static function callOf(Envelope $envelope): ?OnceCall
 	{
 		$takesLock = $envelope->last(DeduplicateStamp::class) !== null
@@ -127,7 +127,12 @@ final class FollowUps
 		return $stamp;
 	}
 
-	/** @return array{Envelope, Mark} the message has another key if a dead attempt may hold the lock of its own */
+	/**
+	 * Adds a user to the message's mark, whom the caller or its FollowUp removes. A dispatch can come here from
+	 * dispatch(), and then from deduplicate() or onSend(), so the mark stays until the last of them is done.
+	 *
+	 * @return array{Envelope, Mark} the message has another key if a dead attempt may hold the lock of its own
+	 */
 	private function mark(OnceCall $call, Envelope $envelope, LockFactory $locks): array
 	{
 		$stamp = self::stamp($envelope);
@@ -139,6 +144,7 @@ final class FollowUps
 			return [$envelope, $mark];
 		}
 		$stamp = new DeduplicateStamp($mark->substitute, $stamp->getTtl(), $stamp->onlyDeduplicateInQueue());
+		// The new key is random, so its mark is free and this recursion ends.
 		return $this->mark($call, $envelope->withoutAll(DeduplicateStamp::class)->with($stamp), $locks);
 	}
 

@@ -13,7 +13,7 @@ use Symfony\Component\Lock\LockInterface;
 /**
  * A killed process releases no deduplication lock. A second lock, named after the ID of once(), therefore marks each
  * uncommitted message. If a callback finds its own mark, the attempt that left it cannot have committed, or the
- * callback would not run.
+ * callback would not run. That says nothing about a dispatch after once(), which therefore gets no mark.
  *
  * @internal
  */
@@ -43,7 +43,10 @@ final class Mark
 		$this->name = 'redislock-once-' . hash('sha256', serialize([$call->connection, $call->id, $resource]));
 	}
 
-	/** Takes the store and the TTL of the deduplication lock. The store might refuse a longer TTL, as a quorum does. */
+	/**
+	 * Adds a user, even if a dead attempt holds the mark. The mark has the store of the deduplication lock, and moves
+	 * if a later user names another one. It also has that lock's TTL, because a quorum might refuse a longer one.
+	 */
 	public function set(LockFactory $locks, ?float $ttl): void
 	{
 		if ($this->substitute === null && ($this->users === 0 || $locks !== $this->locks)) {
@@ -67,7 +70,7 @@ final class Mark
 				$this->lock?->refresh();
 			}
 		} catch (LockConflictedException) {
-			// The TTL is shorter than this dispatch, so the deduplication lock will not last until a retry either.
+			// The mark has expired. That only matters if the process is killed, so it must not fail the dispatch.
 		}
 	}
 

@@ -18,6 +18,7 @@ use RedisLock\Symfony\Tests\Support\Child;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RedisLock\Tests\Support\Environment;
 use RedisServer;
+use Symfony\Component\Messenger\Middleware\DeduplicateMiddleware;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
@@ -127,34 +128,35 @@ final class OnceDeduplicationTest extends FenceTestCase
 		$this->assertSame(1, $this->queued());
 	}
 
-	#[TestWith(['throw', 'async'])]
-	#[TestWith(['kill', 'async'])]
-	#[TestWith(['throw', 'discard'])]
-	public function testOneAfterOnceInTheSameTransactionIsSentOnce(string $failure, string $transport): void
+	/** A skipped call proves nothing about another process that is in a transaction with the same ID. */
+	public function testOverlappingDeliveriesQueueOneMessageAfterOnce(): void
 	{
-		$settings = ['once' => true, 'lock' => 'redislock', 'middleware' => ['doctrine_transaction']];
-		$this->app = $this->shop('pgsql', $settings);
-		$attempt = fn (Closure $end) => $this->app->dispatch(new Work(fn () =>
-			[$this->step(static fn () => null), $this->send($transport), $end()]));
-		if ($failure === 'kill') {
-			$this->app->db->close();
-			Child::fork(static fn () => $attempt(static fn () => posix_kill(getmypid(), SIGKILL)))->wait();
-		} else {
-			$this->failureOf(static fn () => $attempt(static fn () => throw new DomainException()));
-		}
-		$attempt(static fn () => null);
-		$this->send($transport);
-		$this->assertSame(1, $this->queued() + count($this->app->service('messenger.transport.discard')->getSent()));
+		$this->startWithTransaction();
+		$this->step(static fn () => null);
+		$this->app->db->close();
+		$first = Child::fork(function (Closure $listen, Closure $say): void {
+			$this->deliver(fn () => [$this->step(static fn () => null), $this->send(), $say('sent'), $listen()]);
+		});
+		$this->assertSame('sent', $first->listen());
+		$this->deliver(fn () => [$this->step(static fn () => null), $this->send()]);
+		$first->say('commit');
+		$first->wait();
+		$this->assertSame(1, $this->queued());
 	}
 
-	public function testALaterTransactionIsLeftToSymfony(): void
+	/** Only a dispatch in the callback gets past the dead attempt's lock, and only once. */
+	#[TestWith([true, 1])]
+	#[TestWith([false, 0])]
+	public function testRepeatedDeliveriesAfterAKillQueueNoFurtherCopy(bool $isAlsoInside, int $expected): void
 	{
-		$this->start();
-		$this->app->db->transactional(fn () => $this->step(static fn () => null));
-		$this->app->db->transactional(function (): void {
-			$this->send();
-			$this->assertSame([], Redis::shared()->predis()->keys('*redislock-once-*'));
-		});
+		$this->startWithTransaction();
+		$work = fn () => [$this->step(fn () => $isAlsoInside ? $this->send() : null), $this->send()];
+		$this->app->db->close();
+		Child::fork(fn () => $this->deliver(static fn () => [$work(), posix_kill(getmypid(), SIGKILL)]))->wait();
+		for ($delivery = 0; $delivery < 3; $delivery++) {
+			$this->deliver($work);
+		}
+		$this->assertSame($expected, $this->queued());
 	}
 
 	public function testAfterAKillAFailedDispatchCanBeRepeated(): void
@@ -217,9 +219,24 @@ final class OnceDeduplicationTest extends FenceTestCase
 		$this->assertSame([], preg_grep('/fence/', $marks, PREG_GREP_INVERT));
 	}
 
+	#[TestWith(['other'])]
+	#[TestWith(['messenger.middleware.deduplicate_middleware'])]
+	public function testAServiceThatInjectsTheMiddlewareGetsSymfonysClass(string $id): void
+	{
+		$stores = ['default' => 'redislock', 'other' => 'redislock'];
+		$app = $this->shop('sqlite', ['once' => true, 'lock' => $stores, 'deduplicating' => 'other']);
+		$this->assertInstanceOf(DeduplicateMiddleware::class, $app->service('injected')[$id]);
+	}
+
 	private function start(string $driver = 'sqlite'): void
 	{
 		$this->app = $this->shop($driver, ['once' => true, 'lock' => 'redislock']);
+	}
+
+	private function startWithTransaction(): void
+	{
+		$settings = ['once' => true, 'lock' => 'redislock', 'middleware' => ['doctrine_transaction']];
+		$this->app = $this->shop('pgsql', $settings);
 	}
 
 	private function startWithSlowMiddleware(): void
@@ -228,6 +245,11 @@ final class OnceDeduplicationTest extends FenceTestCase
 		$bus = ['messenger' => ['buses' => ['bus' => ['default_middleware' => false]]], 'middleware' => $middleware];
 		$this->app = $this->shop('sqlite', ['once' => true, 'lock' => 'redislock', ...$bus]);
 		$this->app->service('outer')->around = static fn ($message, $next) => [usleep(200_000), $next($message)][1];
+	}
+
+	private function deliver(Closure $handler): void
+	{
+		$this->app->dispatch(new Work($handler));
 	}
 
 	private function send(string $transport = 'async'): void
