@@ -202,7 +202,7 @@ final class ConnectionSettings
 			"has several servers, but its options set neither 'cluster' => 'redis' nor 'replication' => 'sentinel'. "
 				. 'Predis therefore shards the keys itself, which redislock does not support. '
 				. 'Set lock_connection in config/cache.php to another connection. '
-				. 'In a running application, follow docs/laravel/production.md#moving-the-locks for that change',
+				. 'In a running application, follow docs/laravel/rollouts.md#moving-the-locks for that change',
 		);
 	}
 

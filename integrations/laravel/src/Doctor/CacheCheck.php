@@ -37,7 +37,7 @@ final class CacheCheck
 					sprintf('running cache:clear on the store "%s" deletes the locks of "%s": ', key($sharing), $name)
 						. 'they share a Redis database, where a cache entry can also block the lock of the same name',
 					sprintf(
-						'move only the cache (see docs/laravel/production.md#moving-the-locks). In config/cache.php, '
+						'move only the cache (see docs/laravel/rollouts.md#moving-the-locks). In config/cache.php, '
 							. 'set the lock_connection of "%s" to "%s", and its connection to a new one with an '
 							. 'unused database or server',
 						key($sharing),

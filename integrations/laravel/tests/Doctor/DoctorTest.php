@@ -112,7 +112,7 @@ final class DoctorTest extends ApplicationTestCase
 	public static function remedies(): iterable
 	{
 		$stop = 'the requests, let your unique jobs finish, and stop all workers '
-			. '(see docs/laravel/production.md#moving-the-locks). Then ';
+			. '(see docs/laravel/rollouts.md#moving-the-locks). Then ';
 		$store = 'cache.stores.redislock.';
 		$connection = 'database.redis.default.';
 		$lease = ['redislock.task_lease' => 30];
