@@ -22,8 +22,6 @@ require __DIR__ . '/scenes.php';
 
 $docs = $argv[1];
 $scenes = [
-	['persistence', 'operations/redis-setup.md', 'Persistence'],
-	['eviction', 'operations/redis-setup.md', 'Eviction'],
 	['replicas', 'operations/failover.md', 'Partitioned masters'],
 	['password', 'reference/configuration.md', 'Rotating credentials'],
 	['move', 'operations/redis-setup.md', 'Moving to another server'],
@@ -43,9 +41,9 @@ foreach (glob("$docs/{operations/README,*/production}.md", GLOB_BRACE) as $check
 		}
 	}
 }
-$preparation = new Section($docs, 'operations/README.md', '1. Prepare Redis');
 foreach (isset($argv[2]) ? [] : ['persistence', 'eviction'] as $procedure) {
-	check(str_contains($preparation->text, "(redis-setup.md#$procedure)"), "the checklist leads to $procedure");
+	$scene = [$procedure, 'operations/README.md', '1. Prepare Redis'];
+	check(in_array($scene, $scenes, true), "the checklist has the steps for $procedure");
 }
 
 foreach ($scenes as [$scene, $page, $heading]) {
