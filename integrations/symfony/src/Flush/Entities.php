@@ -73,8 +73,13 @@ final class Entities
 	 */
 	public static function referencedBy(array $managers, object $entity): array
 	{
-		$isEntity = static fn (mixed $value): bool => self::managerOf($managers, $value) !== null;
-		return array_values(array_filter(get_mangled_object_vars($entity), $isEntity));
+		$entities = [];
+		foreach (get_mangled_object_vars($entity) as $value) {
+			if (is_object($value) && self::managerOf($managers, $value) !== null) {
+				$entities[] = $value;
+			}
+		}
+		return $entities;
 	}
 
 	/** @return array<string, mixed> by name, whatever their visibility. It loads no proxy */
