@@ -77,7 +77,7 @@ final class FencedRouteInFpmTest extends DatabaseTestCase
 
 	public function testTheManualsSettingEndsAWaitForAnOpenTransaction(): void
 	{
-		$page = file_get_contents(__DIR__ . '/../../../../docs/laravel/requests.md');
+		$page = file_get_contents(__DIR__ . '/../../../../docs/operations/README.md');
 		$this->assertSame(1, preg_match('/env\[PGOPTIONS\] = "(.+?)"/', $page, $setting));
 		Environment::export(['PGOPTIONS' => $setting[1]]);
 		$web = $this->serve('pgsql', processes: 1);
