@@ -38,7 +38,8 @@ final class ServerCheck
 	/** Each handler that takes a lock would fail, and without a failure transport, its message would be deleted. */
 	public function refuseWorker(): void
 	{
-		$client = $this->refusingClient($this->usesClient());
+		// Do not build a client that may depend on a tenant, because the container would keep it for the messages.
+		$client = $this->refusingClient($this->usesClient() && !$this->wiring->isClientChosenByCode);
 		if ($client !== null) {
 			throw new \Error(self::hasServer($client)
 				? 'This worker does not start. ' . Internal::refusal($client)

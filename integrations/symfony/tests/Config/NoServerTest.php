@@ -13,8 +13,11 @@ use RedisLock\Symfony\Doctor\ServerCheck;
 use RedisLock\Symfony\Tests\App\Message\DirectJob;
 use RedisLock\Symfony\Tests\Support\App;
 use RedisLock\Symfony\Tests\Support\Redis;
+use RedisLock\Symfony\Tests\Support\Folder;
 use RuntimeException;
+use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
+use Symfony\Component\Yaml\Yaml;
 
 /** A machine has lost its DSN, and php.ini names no server. */
 final class NoServerTest extends TestCase
@@ -80,6 +83,39 @@ final class NoServerTest extends TestCase
 		$this->assertStringContainsString('problem  prefix-variable', $this->doctor());
 	}
 
+	/** @param array<string, array<string, mixed>> $services */
+	private function startWith(array $services): void
+	{
+		$file = Folder::make('services') . '/services.yaml';
+		file_put_contents($file, Yaml::dump(['services' => $services], 4));
+		$this->app = new App(Redis::shared(), ['services' => $file]);
+		$this->app->dispatch(new DirectJob('a', 'A'), [new TransportNamesStamp('async')]);
+	}
+
+	public function testAWorkerDoesNotStartIfAnOwnClientHasNoServer(): void
+	{
+		$this->startWith([Client::class => ['arguments' => ['$prefix' => 'shop:']]]);
+		$worker = $this->app->worker();
+		$this->assertNotSame(0, $worker->wait());
+		$this->assertStringContainsString('No Redis server is set', $worker->output());
+		$this->assertSame([1, []], [$this->app->queued(), $this->app->record('A')]);
+	}
+
+	public function testTheCheckDoesNotFreezeAClientThatDependsOnTheTenant(): void
+	{
+		$dsn = str_replace('redislock+', '', Redis::shared()->dsn);
+		$listener = ['event' => WorkerMessageReceivedEvent::class, 'method' => 'enter'];
+		$this->startWith([
+			TenantOfWorker::class => ['tags' => [['name' => 'kernel.event_listener'] + $listener]],
+			Client::class => ['factory' => ['@' . TenantOfWorker::class, 'client'], 'arguments' => [$dsn]],
+		]);
+		$this->app->console('messenger:consume', 'async', '--limit=1');
+		$fence = static fn (string $prefix) => (new Client($dsn, $prefix))->inspect('job:a')['fence'];
+		$this->assertSame(['begin', 'end'], $this->app->record('A'));
+		$this->assertNotNull($fence('acme:'));
+		$this->assertNull($fence('central:'));
+	}
+
 	public function testDoctorNamesTheMissingDsn(): void
 	{
 		$this->start();
@@ -94,7 +130,8 @@ final class NoServerTest extends TestCase
 		$this->assertMatchesRegularExpression('/checked +\S+redis\.sock/', $this->doctor());
 
 		// This application also asks for the bundle's own store, so the rest is about one that does not.
-		$wiring = new Wiring(new Settings([Redis::shared()->dsn]), false, false, false, true, [], false, false);
+		$resources = new Settings([Redis::shared()->dsn]);
+		$wiring = new Wiring($resources, false, false, false, true, [], false, false, false);
 		$check = new ServerCheck(new Settings([]), $wiring, static fn (): Client => new Client());
 		$check->refuseWorker();
 		$this->assertSame([], $check->findings());
