@@ -18,7 +18,7 @@ final class Wiring
 	 * @param list<class-string> $messages the known classes of messages that name a lock
 	 * @param bool $takesLocks a message has a lock, or a service asks for Fenced. Once needs no Redis
 	 * @param bool $isDebug the kernel is in debug mode, as it is in development and in tests
-	 * @param bool $isClientChosenByCode a factory or an expression gives the Client service its servers or its prefix
+	 * @param list<'servers'|'prefix'> $clientOmits the arguments that the Client service leaves to php.ini
 	 */
 	public function __construct(
 		public readonly Settings $resources,
@@ -29,7 +29,7 @@ final class Wiring
 		public readonly array $messages,
 		public readonly bool $takesLocks,
 		public readonly bool $isDebug,
-		public readonly bool $isClientChosenByCode,
+		public readonly array $clientOmits,
 	) {
 	}
 }

@@ -24,22 +24,20 @@ final class TenantsPass implements CompilerPassInterface
 {
 	public function process(ContainerBuilder $container): void
 	{
-		if ($container->has(FencedWrites::class) && self::isChosenByCode($container, 'prefix')) {
+		if ($container->has(FencedWrites::class) && self::choosesPrefix($container->findDefinition(Client::class))) {
 			$tenants = new Definition(Tenants::class, [new Reference(Settings::class)]);
 			$container->getDefinition(FencedWrites::class)->addMethodCall('setTenants', [$tenants]);
 		}
 	}
 
-	/** @param 'servers'|'prefix' $argument of the Client service */
-	public static function isChosenByCode(ContainerBuilder $container, string $argument): bool
+	private static function choosesPrefix(Definition $client): bool
 	{
-		$client = $container->findDefinition(Client::class);
 		$constructors = [null, [ClientFactory::class, 'create'], [ClientFactory::class, 'construct']];
 		if ($client->isSynthetic() || !in_array($client->getFactory(), $constructors, true)) {
 			return true;
 		}
 		// A text, a parameter and an environment variable are configuration. An expression or a service is code.
 		$arguments = $client->getArguments();
-		return is_object($arguments[['servers' => 0, 'prefix' => 1][$argument]] ?? $arguments[$argument] ?? null);
+		return is_object($arguments[1] ?? $arguments['prefix'] ?? null);
 	}
 }

@@ -38,8 +38,7 @@ final class ServerCheck
 	/** Each handler that takes a lock would fail, and without a failure transport, its message would be deleted. */
 	public function refuseWorker(): void
 	{
-		// Do not build a client that may depend on a tenant, because the container would keep it for the messages.
-		$client = $this->refusingClient($this->usesClient() && !$this->wiring->isClientChosenByCode);
+		$client = $this->refusingClient($this->usesClient() ? [$this->standIn(...)] : []);
 		if ($client !== null) {
 			throw new \Error(self::hasServer($client)
 				? 'This worker does not start. ' . Internal::refusal($client)
@@ -50,7 +49,8 @@ final class ServerCheck
 	/** @return list<Finding> the CLI reports a refused prefix itself */
 	public function findings(): array
 	{
-		$client = $this->refusingClient($this->usesClient() || $this->settings->get('session.enabled'));
+		$isUsed = $this->usesClient() || $this->settings->get('session.enabled');
+		$client = $this->refusingClient($isUsed ? [$this->client] : []);
 		return $client === null || self::hasServer($client) ? [] : [new Finding(
 			'no-address',
 			'problem',
@@ -73,9 +73,23 @@ final class ServerCheck
 			|| array_intersect($this->wiring->resources->all(), ['redislock', Client::class, LockStore::class]) !== [];
 	}
 
-	private function refusingClient(bool $usesClient): ?Client
+	/**
+	 * Returns a client that leaves the same arguments to php.ini as the Client service. Do not build that service, or
+	 * resolve its arguments: they may depend on the first message's tenant, and the container would keep them.
+	 */
+	private function standIn(): object
 	{
-		$factories = $usesClient ? [$this->client] : [];
+		$omits = $this->wiring->clientOmits;
+		$ownServers = in_array('servers', $omits, true) ? null : 'redis://never-contacted.invalid';
+		return ClientFactory::create(
+			$this->wiring->hasOwnClient ? $ownServers : $this->settings->get('dsn'),
+			in_array('prefix', $omits, true) ? null : 'unused:',
+		);
+	}
+
+	/** @param list<Closure(): object> $factories */
+	private function refusingClient(array $factories): ?Client
+	{
 		foreach ($this->ownDsns() as $dsn) {
 			$factories[] = static fn (): object => ClientFactory::create($dsn);
 		}

@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Config;
 
+use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Client;
 use RedisLock\RedisLockError;
@@ -83,37 +84,49 @@ final class NoServerTest extends TestCase
 		$this->assertStringContainsString('problem  prefix-variable', $this->doctor());
 	}
 
-	/** @param array<string, array<string, mixed>> $services */
-	private function startWith(array $services): void
+	/**
+	 * @param array<string, mixed> $client the definition of the Client service, if the application has its own
+	 * @param array<string, mixed> $settings of the bundle
+	 */
+	private function queueForATenant(array $client, array $settings = []): void
 	{
+		$listener = ['event' => WorkerMessageReceivedEvent::class, 'method' => 'enter'];
+		$tenant = ['class' => TenantOfWorker::class, 'tags' => [['name' => 'kernel.event_listener'] + $listener]];
+		$services = ['tenant' => $tenant + ['autoconfigure' => true]] + array_filter([Client::class => $client]);
 		$file = Folder::make('services') . '/services.yaml';
-		file_put_contents($file, Yaml::dump(['services' => $services], 4));
-		$this->app = new App(Redis::shared(), ['services' => $file]);
+		$dsn = str_replace('redislock+', '', Redis::shared()->dsn);
+		file_put_contents($file, str_replace('SERVER', $dsn, Yaml::dump(['services' => $services], 9)));
+		Redis::shared()->command('FLUSHALL');
+		$this->app = new App(Redis::shared(), ['services' => $file, 'redislock' => $settings]);
 		$this->app->dispatch(new DirectJob('a', 'A'), [new TransportNamesStamp('async')]);
 	}
 
-	public function testAWorkerDoesNotStartIfAnOwnClientHasNoServer(): void
+	#[TestWith([['$prefix' => 'shop:'], '', 'No Redis server is set'], 'no server')]
+	#[TestWith([['$prefix' => '%env(tenant:NAME)%'], '', 'No Redis server is set'], 'no server, with tenants')]
+	#[TestWith([['$servers' => 'SERVER'], '"shop:"', 'REDISLOCK_PREFIX'], 'a refused prefix')]
+	public function testAWorkerDoesNotStartIfAnOwnClientRefuses(array $arguments, string $prefix, string $cause): void
 	{
-		$this->startWith([Client::class => ['arguments' => ['$prefix' => 'shop:']]]);
-		$worker = $this->app->worker();
+		$this->queueForATenant(['arguments' => $arguments]);
+		if ($prefix !== '') {
+			putenv("REDISLOCK_PREFIX=$prefix");
+		}
+		$worker = $this->app->worker('--limit=1');
 		$this->assertNotSame(0, $worker->wait());
-		$this->assertStringContainsString('No Redis server is set', $worker->output());
+		$this->assertStringContainsString($cause, $worker->output());
 		$this->assertSame([1, []], [$this->app->queued(), $this->app->record('A')]);
 	}
 
-	public function testTheCheckDoesNotFreezeAClientThatDependsOnTheTenant(): void
+	#[TestWith([['factory' => ['@tenant', 'client'], 'arguments' => ['SERVER']], []], 'a factory')]
+	#[TestWith([['arguments' => ['SERVER', '%env(tenant:NAME)%']], []], 'an own client with a variable')]
+	#[TestWith([[], ['prefix' => '%env(tenant:NAME)%']], "the bundle's client with a variable")]
+	public function testTheCheckDoesNotFreezeAClientThatDependsOnTheTenant(array $client, array $settings): void
 	{
-		$dsn = str_replace('redislock+', '', Redis::shared()->dsn);
-		$listener = ['event' => WorkerMessageReceivedEvent::class, 'method' => 'enter'];
-		$this->startWith([
-			TenantOfWorker::class => ['tags' => [['name' => 'kernel.event_listener'] + $listener]],
-			Client::class => ['factory' => ['@' . TenantOfWorker::class, 'client'], 'arguments' => [$dsn]],
-		]);
+		$this->queueForATenant($client, $settings);
 		$this->app->console('messenger:consume', 'async', '--limit=1');
-		$fence = static fn (string $prefix) => (new Client($dsn, $prefix))->inspect('job:a')['fence'];
 		$this->assertSame(['begin', 'end'], $this->app->record('A'));
-		$this->assertNotNull($fence('acme:'));
-		$this->assertNull($fence('central:'));
+		$keys = static fn (string $tenant) => Redis::shared()->command('KEYS', "*$tenant:job:a*");
+		$this->assertNotSame('', $keys('acme'));
+		$this->assertSame('', $keys('central'));
 	}
 
 	public function testDoctorNamesTheMissingDsn(): void
@@ -131,7 +144,7 @@ final class NoServerTest extends TestCase
 
 		// This application also asks for the bundle's own store, so the rest is about one that does not.
 		$resources = new Settings([Redis::shared()->dsn]);
-		$wiring = new Wiring($resources, false, false, false, true, [], false, false, false);
+		$wiring = new Wiring($resources, false, false, false, true, [], false, false, ['servers', 'prefix']);
 		$check = new ServerCheck(new Settings([]), $wiring, static fn (): Client => new Client());
 		$check->refuseWorker();
 		$this->assertSame([], $check->findings());
