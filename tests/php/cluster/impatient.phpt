@@ -15,9 +15,9 @@ $name = $cluster->nameOn($cluster->nodes[0]);
 $key = lock_key($name);
 $cluster->moveSlot($key, before: function () use ($cluster, $name): void {
 	$began = hrtime(true);
-	$lock = $cluster->client(timeout: 0.5, retryFor: 0.0)->lock($name);
+	$lock = $cluster->client(timeout: 2.0, retryFor: 0.0)->lock($name);
 	throws(RedisLock\ServerException::class, fn () => $lock->acquire(), 'the slot stays open', 'TRYAGAIN');
-	check(hrtime(true) - $began > 0.9e9, 'the acquire uses its time limit');
+	check(hrtime(true) - $began > 3.6e9, 'the acquire uses its time limit');
 });
 
 // With this timeout, a call that uses its time limit would outlast the test.
