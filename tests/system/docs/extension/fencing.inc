@@ -1,6 +1,6 @@
 <?php
 
-/* The tables and the three functions of docs/extension/fencing.md. */
+/* The tables and the helper functions of docs/extension/fencing.md. */
 
 declare(strict_types=1);
 
