@@ -12,7 +12,8 @@ final class Section
 
 	public function __construct(private readonly string $docs, string $page, string $heading)
 	{
-		$pattern = '/^#+ ' . preg_quote($heading, '/') . '\n(.*?)(?=^#+ |\z)/ms';
+		// Pass over each block whole, because its comments look like headings.
+		$pattern = '/^#+ ' . preg_quote($heading, '/') . '\n((?:^```.*?^```\n|^(?!#+ )[^\n]*\n)*+)/ms';
 		if (!preg_match($pattern, file_get_contents("$docs/$page"), $found)) {
 			throw new RuntimeException("$page has no section \"$heading\"");
 		}
