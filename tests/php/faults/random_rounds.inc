@@ -191,9 +191,17 @@ for ($round = 1; $round <= $rounds && count($wrong) < 10; $round++) {
 	}
 	if ($scene > 30 && $scene <= 40 && $lock->isHeld()) {
 		// Handed over to another object.
+		$began = hrtime(true);
+		$left = $lock->remaining();
 		$token = $lock->detach();
 		$lock = $client->lock($name, TTL);
-		$answer = $call(fn () => $lock->attach($token), $runs);
+		try {
+			$answer = $call(fn () => $lock->attach($token), $runs);
+		} catch (RedisLock\LostException $answer) {
+			// A busy machine can use up the rest of the lease. The server and the client both deduct the call's time.
+			$is(2 * (hrtime(true) - $began) / 1e9 >= $left, 'attach() gives up on a lease that has time left');
+			$read();
+		}
 		if (is_int($answer)) {
 			$is($yes($of($runs, $key, 'attach', $token)), 'attach() has a fence', $runs);
 			$is($answer > $largest[$number], 'attach() has a fence that is not the largest', $runs);
