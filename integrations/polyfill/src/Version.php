@@ -11,5 +11,5 @@ namespace RedisLock\Polyfill;
  */
 final class Version
 {
-	public const NUMBER = '3.0.0';
+	public const NUMBER = '3.1.0';
 }

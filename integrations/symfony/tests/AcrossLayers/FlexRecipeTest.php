@@ -77,7 +77,7 @@ final class FlexRecipeTest extends TestCase
 			composer config extra.symfony.allow-contrib true
 			../redislock/scripts/composer-packages --zip-only packages/redislock
 			composer config repositories.redislock artifact packages/redislock
-			composer require symfony/orm-pack symfony/doctrine-messenger 'redislock/symfony:^3.0' 2>&1
+			composer require symfony/orm-pack symfony/doctrine-messenger 'redislock/symfony:^3.1' 2>&1
 			test ! -e vendor/redislock/symfony/recipe
 			SH);
 		$this->assertStringContainsString('A failure_transport in config/packages/messenger.yaml.', $output);
