@@ -40,4 +40,18 @@ final class Internal
 	{
 		return Place::of($client)->server->refusal;
 	}
+
+	public static function abandon(Mutex $lock, float $minHold): bool
+	{
+		if (!$lock instanceof \RedisLock && !$lock instanceof Semaphore) {
+			return false;
+		}
+		// Enter the lock's scope, because its class must have no public method that the extension's lacks.
+		(function () use ($minHold): void {
+			$this->setMinHold($minHold);
+			$this->abandon();
+			$this->isGivenUp = true;
+		})->call($lock);
+		return true;
+	}
 }
