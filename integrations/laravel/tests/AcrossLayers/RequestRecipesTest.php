@@ -59,25 +59,27 @@ final class RequestRecipesTest extends DatabaseTestCase
 		$this->assertSame([400, 900], $this->column('SELECT cents FROM wallets ORDER BY id'));
 	}
 
-	public function testASignatureIsCheckedBeforeTheLock(): void
+	public function testASignedLinkWorksAndAPasswordIsCheckedBeforeTheLock(): void
 	{
 		Route::post('/wallets/{wallet}', static fn (Wallet $wallet): int => $wallet->cents)
 			->middleware(['api', 'signed', FencedRoute::using('wallet:{wallet}')])
 			->name('wallet');
 		Route::getRoutes()->refreshNameLookups();
-		$url = URL::signedRoute('wallet', 1);
-		$this->post($url)->assertInternalServerError();
+		$this->post(URL::signedRoute('wallet', 1))->assertContent('1000');
+		$this->post('/wallets/1')->assertForbidden();
+		Route::post('/staff/{wallet}', static fn (Wallet $wallet): int => $wallet->cents)
+			->middleware(['api', 'auth.basic', FencedRoute::using('wallet:{wallet}')]);
+		$this->post('/staff/1')->assertInternalServerError();
 
 		// Laravel does the same with the argument of withMiddleware().
 		$middleware = new Middleware();
-		Recipes\checkSignaturesFirst($middleware);
+		Recipes\checkPasswordsFirst($middleware);
 		foreach ($middleware->getMiddlewarePriorityPrepends() as $class => $before) {
 			app(Kernel::class)->addToMiddlewarePriorityBefore($before, $class);
 		}
-		$this->post($url)->assertContent('1000');
 		$lock = app(Client::class)->lock('wallet:1', 600);
 		$this->assertNotNull($lock->acquire());
-		$this->post('/wallets/1')->assertForbidden();
+		$this->post('/staff/1')->assertUnauthorized();
 	}
 
 	public function testAControllerAnswersABusyLockAndAnOutage(): void

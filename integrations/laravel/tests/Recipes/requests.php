@@ -27,11 +27,20 @@ function addWithdrawalsRoute(): void
 	})->middleware(['auth', 'throttle:60,1', 'can:update,wallet', FencedRoute::using('wallet:{wallet}')]);
 }
 
-function checkSignaturesFirst(Middleware $middleware): void
+function showMiddlewareOrder(): void
+{
+	if (app()->isLocal()) {
+		Route::get('/middleware-order', fn () => collect(Route::getRoutes())->map(
+			fn ($route) => [$route->uri() => Route::gatherRouteMiddleware($route)],
+		));
+	}
+}
+
+function checkPasswordsFirst(Middleware $middleware): void
 {
 	$middleware->prependToPriorityList(
 		before: \Illuminate\Routing\Middleware\SubstituteBindings::class,
-		prepend: \Illuminate\Routing\Middleware\ValidateSignature::class,
+		prepend: \Illuminate\Auth\Middleware\AuthenticateWithBasicAuth::class,
 	);
 }
 

@@ -75,17 +75,16 @@ final class FencedRouteOrderTest extends RouteTestCase
 		$this->assertRefused('/1', 'switched the settings of the cache');
 	}
 
-	#[TestWith([ValidateSignature::class, 403])]
-	#[TestWith([AuthenticateWithBasicAuth::class, 401])]
-	public function testAGuestIsRefusedBeforeTheLockAfterTheRemedy(string $class, int $status): void
+	public function testAGuestIsRefusedBeforeTheLockAfterTheRemedy(): void
 	{
+		$class = AuthenticateWithBasicAuth::class;
 		$this->prepare()->route(others: [$class]);
 		config(['app.key' => str_repeat('k', 32)]);
 		// bootstrap/app.php imports neither class, and PHP would accept a short name in silence.
 		$this->assertRefused('/1', 'prependToPriorityList(' . SubstituteBindings::class . "::class, $class::class)");
 		app(Kernel::class)->addToMiddlewarePriorityBefore(SubstituteBindings::class, $class);
 		$this->assertTrue(Cache::lock('counter:1', 60)->get());
-		$this->withExceptionHandling()->postJson('/1')->assertStatus($status);
+		$this->withExceptionHandling()->postJson('/1')->assertUnauthorized();
 	}
 
 	public function testAChangedOrderIsRefusedBeforeAnyMiddlewareRuns(): void
@@ -128,9 +127,10 @@ final class FencedRouteOrderTest extends RouteTestCase
 		$this->prepare()->withoutExceptionHandling();
 		$random = new Randomizer(new Mt19937((int) (getenv('TEST_SEED') ?: 1)));
 		$some = static fn (array $all) => array_slice($random->shuffleArray($all), $random->getInt(0, count($all)));
-		$before = [Authenticate::class, AuthenticateWithBasicAuth::class, ValidateSignature::class];
+		$before = [Authenticate::class, AuthenticateWithBasicAuth::class];
 		$under = [SubstituteBindings::class, Authorize::class];
-		$all = [...$before, ...$under, StartSession::class, ThrottleRequests::class, 'tenant', 'locale'];
+		$all = [...$before, ...$under, StartSession::class, ThrottleRequests::class, ValidateSignature::class];
+		$all = [...$all, 'tenant', 'locale'];
 		$laravels = app(Kernel::class)->getMiddlewarePriority();
 		$accepted = 0;
 		for ($round = 0; $round < 600; $round++) {
@@ -146,7 +146,7 @@ final class FencedRouteOrderTest extends RouteTestCase
 			} catch (LogicException $refusal) {
 				$this->assertStringContainsString('priority', $refusal->getMessage(), $case);
 				$followsManual = $priority === $laravels && $place === count($others)
-					&& array_intersect([AuthenticateWithBasicAuth::class, ValidateSignature::class], $others) === [];
+					&& !in_array(AuthenticateWithBasicAuth::class, $others, true);
 				$this->assertFalse($followsManual, $case);
 				continue;
 			}
