@@ -2,6 +2,7 @@
 
 /*
  * Every worker calls lead() in a loop, and one of them leads. See docs/recipes/batch-jobs.md#a-leader-among-workers.
+ * The signal handler at the end needs the pcntl extension.
  */
 
 declare(strict_types=1);
@@ -20,12 +21,13 @@ function renew_through_outage(RedisLock $lock): bool
 	return false;
 }
 
-function lead(callable $step, float $wait = 60.0, float $lease = 30.0): string
+function lead(callable $step, float $pause = 1.0, float $lease = 30.0): string
 {
-	$lock = new RedisLock('leader', ttl: $lease);
+	$lock = new RedisLock('leader', ttl: $lease, label: 'leader'); // the label lets "redislock ls" show who leads
 	try {
-		$fence = $lock->acquire($wait);
+		$fence = $lock->acquire(); // do not wait, because the contention alert counts every wait that runs out
 		if ($fence === null) {
+			usleep((int) ($pause * 1e6));
 			return 'standby';
 		}
 		while (renew_through_outage($lock)) { // renewing between steps also replaces a leader that hangs
@@ -45,7 +47,17 @@ $steps = 3;
 $step = function (int $fence) use (&$steps): bool {
 	return --$steps > 0; // do some work; return false to shut down
 };
+
+$stop = false;
+pcntl_async_signals(true);
+foreach ([SIGTERM, SIGINT, SIGQUIT] as $signal) { // Docker's php-fpm images stop with SIGQUIT
+	pcntl_signal($signal, function () use (&$stop): void {
+		$stop = true; // the leader finishes its step, and releases the lock for the next one
+	});
+}
 do {
-	$outcome = lead($step);
-} while ($outcome !== 'finished');
+	$outcome = lead(function (int $fence) use ($step, &$stop): bool {
+		return !$stop && $step($fence);
+	});
+} while ($outcome !== 'finished' && !$stop);
 echo "$outcome\n";

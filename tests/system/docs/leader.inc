@@ -3,7 +3,7 @@
 declare(strict_types=1);
 
 same('finished', lead(function () {
-	same('standby', lead(fn () => throw new LogicException('two leaders'), wait: 0.0), 'a second worker');
+	same('standby', lead(fn () => throw new LogicException('two leaders'), pause: 0.0), 'a second worker');
 	return false;
 }), 'the leader shuts down');
 
@@ -11,10 +11,11 @@ same('lost', lead(fn () => (new RedisLock\Client())->forceRelease('leader')), 'n
 
 $fences = [];
 same('lost', lead(function ($first) use (&$fences) {
-	lead(function ($second) use ($first, &$fences) {
+	$step = function ($second) use ($first, &$fences) {
 		$fences[] = $second <=> $first;
 		return false;
-	});
+	};
+	wait_until(fn () => lead($step, pause: 0.0) === 'finished', 'the lease ends');
 	return true;
 }, lease: 3.0), 'a leader hangs');
 same([1], $fences, 'the waiting worker takes over with a larger fence');
@@ -53,3 +54,32 @@ same(false, $server->client('redislock:')->forceRelease('leader'), 'and leaves n
 
 [$leader] = $leadsIntoOutage('return hear();', 2.0);
 same('lost', $leader->hear(), 'an outage outlasts the lease');
+
+// The whole example, with steps that go on until a signal comes.
+$server->boot();
+$client = $server->client('redislock:');
+$client->forceRelease('leader');
+$program = strtr(BLOCK, [
+	'declare(strict_types=1);' => '',
+	'$lease = 30.0' => '$lease = 3600.0',
+	'return --$steps > 0;' => 'tell("step"); hear(); tell("done"); return true;',
+	"return 'standby';" => "tell(RedisLock::stats()['timed_out']); return 'standby';",
+]);
+$start = fn () => new Worker($program, settings: ['redislock.servers' => $server->dsn(), 'redislock.timeout' => '30']);
+$leader = $start();
+same('step', $leader->hear(), 'the first worker leads');
+$tool = php_command(['redislock.servers' => $server->dsn()]) . ' ' . escapeshellarg(__DIR__ . '/../../../bin/redislock');
+check(str_contains(shell_exec("$tool ls"), (string) $leader->pid), 'ls shows who leads');
+foreach (['TERM', 'INT', 'QUIT'] as $signal) {
+	$next = $start();
+	same(0, $next->hear(), 'a standby counts no wait that has run out');
+	$leader->signal($signal);
+	$leader->tell(true);
+	same(['output' => "\"done\"\nfinished\n", 'status' => 0], $leader->end(), "the leader ends its step on $signal");
+	wait_until(fn () => $next->hear() === 'step', 'the standby takes over long before the TTL');
+	$leader = $next;
+}
+$standby = $start();
+$standby->hear();
+$standby->signal('TERM');
+same(0, $standby->end()['status'], 'a standby stops too');
