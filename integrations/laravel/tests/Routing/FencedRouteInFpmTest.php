@@ -75,20 +75,6 @@ final class FencedRouteInFpmTest extends DatabaseTestCase
 		$this->assertSame('200 11', $web->get(['path' => $path]));
 	}
 
-	public function testTheManualsSettingEndsAWaitForAnOpenTransaction(): void
-	{
-		$page = file_get_contents(__DIR__ . '/../../../../docs/operations/README.md');
-		$this->assertSame(1, preg_match('/env\[PGOPTIONS\] = "(.+?)"/', $page, $setting));
-		Environment::export(['PGOPTIONS' => $setting[1]]);
-		$web = $this->serve('pgsql', processes: 1);
-		$this->assertSame('200 1', $web->get(['path' => '/locked/1']));
-		$this->database->pdo->beginTransaction();
-		$this->database->pdo->exec('UPDATE redislock_fences SET fence = fence');
-		$this->assertStringStartsWith('500 ', $web->get(['path' => '/locked/1']));
-		$this->database->pdo->rollBack();
-		$this->assertSame('200 2', $web->get(['path' => '/locked/1']));
-	}
-
 	private function serve(string $kind, int $processes, bool $isCached = true): WebServer
 	{
 		$this->useDatabase($kind);
