@@ -8,9 +8,9 @@ require __DIR__ . '/fence_table.inc';
 
 $customer = (object) ['id' => 7];
 $_POST['code'] = 'SPRING';
-extract(['paymentId' => 42, 'cents' => 100, 'number' => 17, 'fence' => 33]);
-$payments = new class {
-	public function charge(int $cents, string $idempotencyKey): void
+extract(['paymentId' => 42, 'cents' => 100, 'parcel' => 'books', 'number' => 17, 'fence' => 33]);
+$carrier = new class {
+	public function ship(string $parcel, string $idempotencyKey): void
 	{
 	}
 };
