@@ -257,7 +257,8 @@ final class FakeClientTest extends TestCase
 		$client = $this->client($kind);
 		[$set, $other] = [$client->locks(['b', '7', 'a']), $client->lock('b')];
 		$other->acquire();
-		$this->assertThrows(NotAcquiredException::class, fn () => $set->synchronized(fn () => null, 0.01));
+		$busy = $this->assertThrows(NotAcquiredException::class, fn () => $set->synchronized(fn () => null, 0.01));
+		$this->assertStringStartsWith('Lock "b": could not be acquired', $busy->getMessage());
 		$this->assertFalse($client->inspect('a')['held']);
 		$other->release();
 		$this->assertSame([7, 'a', 'b'], array_keys($set->acquire()));

@@ -13,6 +13,7 @@
 typedef struct rl_lock_set {
 	int count;        /* RL_LOCK_BATCH_MAX at most */
 	rl_lock *locks;   /* sorted by their keys */
+	int last_busy;    /* the index of the last lock at which an acquire was refused or had to wait */
 	bool found_lost;  /* the last release found a lock that was no longer ours, even if it returned a failure */
 	/* Has a held lock renewed in the background until then. False: no memory. NULL: the set does not renew itself. */
 	bool (*keep)(rl_lock *lock, const rl_client *client, int64_t until);
@@ -23,7 +24,7 @@ bool rl_lock_set_sort(rl_lock_set *set);
 
 /*
  * Takes all of them within wait_ms plus nine command timeouts. RL_OK: all are held. Otherwise none is; RL_NO: somebody
- * else held one.
+ * else held the lock at last_busy.
  */
 rl_status rl_lock_set_acquire(rl_lock_set *set, const rl_client *client, int64_t wait_ms, rl_error *error);
 

@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/cluster.inc';
 require __DIR__ . '/../include/uses.inc';
+require __DIR__ . '/../include/busy_set.inc';
 
 $cluster = new Cluster(options: ['user' => ['app', 'on', '>s:cret', '~*', '+@all']]);
 foreach ($cluster->masters() as $i => $master) {
@@ -16,6 +17,7 @@ foreach ($cluster->masters() as $i => $master) {
 }
 $seeds = "seed=127.0.0.1:{$cluster->nodes[1]->port}&seed=127.0.0.1:{$cluster->nodes[2]->port}";
 check_uses($cluster->dsn(query: $seeds), '{user:7}:mail', $cluster->connect(...));
+check_busy_sets(new RedisLock\Client($cluster->dsn(), prefix(), timeout: 30.0), 'a cluster');
 
 $client = $cluster->client();
 check(acquire_briefly($client->lock('a{b')) > 0, 'a name with only an opening brace has one slot');
@@ -39,5 +41,5 @@ same($before, $after, 'nothing was sent');
 between(0, ceil((hrtime(true) - $begin) / 1e9), $tables - $tablesBefore, 'but a question for an old slot table');
 done();
 ?>
---EXPECT--
-98 checks passed
+--EXPECTF--
+%d checks passed

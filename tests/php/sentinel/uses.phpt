@@ -8,6 +8,7 @@ redislock
 <?php
 require __DIR__ . '/../include/sentinel.inc';
 require __DIR__ . '/../include/uses.inc';
+require __DIR__ . '/../include/busy_set.inc';
 
 [$guarded, $login] = Watched::login('guard', 'wa&tch');
 $watched = new Watched(['user' => ['app', 'on', '>s:cret', '~*', '+@all']], $guarded);
@@ -15,6 +16,7 @@ $watched = new Watched(['user' => ['app', 'on', '>s:cret', '~*', '+@all']], $gua
 [$user, $anybody] = redis_is_before('6.2') ? ['default', $login] : ['guard', ''];
 $dsn = $watched->dsn('app:s%3Acret', $login);
 check_uses($dsn, 'job', fn () => $watched->master()->connect());
+check_busy_sets(new RedisLock\Client($dsn, prefix(), timeout: 30.0), 'behind Sentinel');
 check(preg_match('/ user=app\s/', $watched->master()->connect()->must('CLIENT', 'LIST')) === 1, 'the user of the DSN is that of the master');
 foreach ($watched->sentinels as $i => $sentinel) {
 	check(preg_match("/ user=$user\s/", $sentinel->connect()->must('CLIENT', 'LIST')) === 1, "sentinel $i has its own user");
@@ -37,5 +39,5 @@ $watched->sentinels[1]->signal('STOP');
 check($take($watched->dsn(query: $anybody)) > 0, 'and another one hangs');
 done();
 ?>
---EXPECT--
-31 checks passed
+--EXPECTF--
+%d checks passed
