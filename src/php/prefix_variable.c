@@ -36,8 +36,8 @@ const char *php_redislock_prefix_variable_refusal(const char *value)
 	if (is_blank(value[0]) || is_blank(value[strlen(value) - 1])) {
 		return REFUSAL("begins or ends with a blank");
 	}
-	if (strstr(value, "${") != NULL) {
-		return REFUSAL("has a ${...} that was not expanded");
+	if (strchr(value, '$') != NULL) {
+		return REFUSAL("has a $, as in a variable that was not expanded");
 	}
 	return NULL;
 }

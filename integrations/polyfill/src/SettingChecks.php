@@ -19,7 +19,7 @@ final class SettingChecks
 		'~^["\']|["\']$~' => 'begins or ends with a quote',
 		'~[ \t]#|^#[ \t]~' => 'has a # comment',
 		'~^[ \t]|[ \t]$~' => 'begins or ends with a blank',
-		'~\$\{~' => 'has a ${...} that was not expanded',
+		'~\$~' => 'has a $, as in a variable that was not expanded',
 	];
 
 	/** @var ?list<string> */

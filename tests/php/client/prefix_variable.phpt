@@ -35,7 +35,10 @@ $causes = [
 	'# none' => 'has a # comment',
 	'shop: ' => 'begins or ends with a blank',
 	' shop:' => 'begins or ends with a blank',
-	'${APP_NAME}:' => 'has a ${...} that was not expanded',
+	'${APP_NAME}:' => 'has a $, as in a variable that was not expanded',
+	'$APP:' => 'has a $',
+	'shop:$(hostname):' => 'has a $',
+	'shop$' => 'has a $',
 ];
 foreach ($causes as $value => $cause) {
 	$output = $lock($quoted, ['REDISLOCK_PREFIX' => $value]);
@@ -54,9 +57,10 @@ $output = $lock('"${REDISLOCK_PREFIX}locks:"', $odd, before: $hide);
 check(str_contains($output, 'with a quote'), 'as a part of the prefix', seen: $output);
 same('created "shop:"', $lock('"shop:"', $odd, before: $hide), 'a hidden variable that php.ini does not use');
 
-foreach (['shop:', 'my shop:', "joe's:", 'shop#1:', '#1:', 'a$b:', '{shop}:'] as $value) {
+foreach (['shop:', 'my shop:', "joe's:", 'shop#1:', '#1:', '{shop}:'] as $value) {
 	same('created ' . json_encode($value), $lock($quoted, ['REDISLOCK_PREFIX' => $value]), $value);
 }
+same('created "a$b:"', $lock("'a\$b:'", []), 'a $ in php.ini');
 $kept = 'created ' . json_encode('"shop:"');
 same($kept, $lock('\'"shop:"\'', []), 'a literal in php.ini');
 same($kept, $lock('"other:"', $odd, 'prefix: \'"shop:"\''), 'an argument');
@@ -64,4 +68,4 @@ same($kept, $lock($quoted, $odd + ['REDISLOCK_CONSOLE' => 'REDISLOCK_PREFIX']), 
 unlink($file);
 done();
 --EXPECTF--
-%S27 checks passed
+%S30 checks passed
