@@ -23,7 +23,7 @@ final class SettingChecks
 	];
 
 	/** @var ?list<string> */
-	private static ?array $unknown = null;
+	private static ?array $otherNames = null;
 
 	public static function missingServer(): string
 	{
@@ -58,7 +58,7 @@ final class SettingChecks
 			throw new ValueError('The polyfill cannot read redislock.prefix from php.ini, because this host has '
 				. 'disabled get_cfg_var(). Pass the value to RedisLock\Client');
 		}
-		foreach (preg_grep('~pref|fix~i', self::unknownNames()) ?: [] as $name) {
+		foreach (preg_grep('~pref|fix~i', self::otherNames()) ?: [] as $name) {
 			throw new ValueError("php.ini has the unknown setting $name and names no prefix, so locks would get the "
 				. 'default prefix. Correct that name, or add redislock.prefix = "PREFIX"');
 		}
@@ -87,12 +87,12 @@ final class SettingChecks
 		return array_values(array_filter(Host::variables($name), is_string(...)))[0] ?? null;
 	}
 
-	/** @return list<string> */
-	private static function unknownNames(): array
+	/** @return list<string> the names in php.ini that look like ours, whether valid or not, except redislock.prefix */
+	private static function otherNames(): array
 	{
 		// The files may be hidden or have changed, so PHP is asked about each name.
 		// After a colon in place of "=", the name includes the start of the value, which may hold a password.
-		return self::$unknown ??= preg_replace('~[^\w.-].*~s', '...', array_values(array_filter(
+		return self::$otherNames ??= preg_replace('~[^\w.-].*~s', '...', array_values(array_filter(
 			self::namesInFiles(),
 			static fn (string $name): bool => $name !== 'redislock.prefix' && Host::configured($name) !== false,
 		)));
