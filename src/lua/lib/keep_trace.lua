@@ -3,6 +3,7 @@
 --
 -- keep_trace(retention, is_attach): call it before storing a fence in KEYS[2]. Returns the retention to store it with.
 --include lib/helper_key.lua
+--include lib/trace_ms.lua
 
 local function keep_trace(retention, is_attach)
 	local life = redis.call('PTTL', KEYS[2])
@@ -11,5 +12,5 @@ local function keep_trace(retention, is_attach)
 	-- Every holder that acquires its lock again has details, and an operator brings none. That trace lasts for a day.
 	-- Other calls do not shorten it, because the attach may be repeated, and on a quorum a raise follows it.
 	local is_trace = is_attach and not details and try('EXISTS', helper_key('details')) == 1
-	return string.format('%.0f', math.max(tonumber(retention), is_trace and 86400000 or math.min(life, 86400000)))
+	return string.format('%.0f', math.max(tonumber(retention), is_trace and trace_ms or math.min(life, trace_ms)))
 end
