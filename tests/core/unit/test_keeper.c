@@ -188,6 +188,37 @@ static void a_silent_server_is_told_before_the_lease_ends(void **state)
 	assert_true(is_held(f));
 }
 
+static void a_lease_that_ends_during_a_pause_has_expired(void **state)
+{
+	fixture *f = begin_kept(state);
+
+	pass(45 * S);
+	/* Time passes without the thread. */
+	world_pass(31 * S);
+	assert_true(rl_lock_has_expired(&f->lock, f->client));
+	pass(1 * S);
+	assert_int_equal(rl_kept_get_state(f->lock.kept), RL_KEPT_LOST);
+	assert_true(rl_lock_has_expired(&f->lock, f->client));
+	rl_lock_end_keeping(&f->lock);
+	assert_true(rl_lock_has_expired(&f->lock, f->client));
+	assert_false(f->lock.account.lost);
+}
+
+static void a_lease_that_ends_during_an_outage_is_lost(void **state)
+{
+	fixture *f = begin_kept(state);
+
+	world_stop(0, true);
+	pass(45 * S);
+	assert_false(rl_kept_has_expired(f->lock.kept, rl_runtime_now(f->client->runtime)));
+	world_start(0);
+	pass(15 * S);
+	assert_int_equal(rl_kept_get_state(f->lock.kept), RL_KEPT_LOST);
+	rl_lock_end_keeping(&f->lock);
+	assert_false(rl_lock_has_expired(&f->lock, f->client));
+	assert_true(f->lock.account.lost);
+}
+
 static void a_dead_connection_does_not_use_up_the_lease(void **state)
 {
 	fixture *f = *state;
@@ -715,6 +746,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(the_listener_is_not_called_during_the_grace_time, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_loss_is_told_until_nobody_listens, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_silent_server_is_told_before_the_lease_ends, begin, end_kept),
+		cmocka_unit_test_setup_teardown(a_lease_that_ends_during_a_pause_has_expired, begin, end_kept),
+		cmocka_unit_test_setup_teardown(a_lease_that_ends_during_an_outage_is_lost, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_dead_connection_does_not_use_up_the_lease, begin, end_kept),
 		cmocka_unit_test_setup_teardown(it_ends_with_its_time, begin, end_kept),
 		cmocka_unit_test_setup_teardown(a_renewal_behind_the_release_changes_nothing, begin, end_kept),

@@ -36,6 +36,11 @@ foreach ($kinds as $kind => $make) {
 		lost($expired, $lock->assertHeld(...), "$name: assertHeld()");
 		if ($expired) {
 			lost(true, fn () => $lock->guard(fn () => 1), "$name: guard()");
+			wait_until(fn () => !$client->inspect($name)['held'], "$name has expired in Redis");
+			same(false, $lock->renew(), "$name: renew()");
+			lost(true, $lock->assertHeld(...), "$name: after renew()");
+			$lock->renew(); // A second refusal must not change the cause.
+			lost(true, $lock->assertHeld(...), "$name: after another renew()");
 		}
 		$lock = $make($name .= ' in the callback', $ttl);
 		lost($expired, fn () => $lock->synchronized(fn () => $lose($lock, $name), 30.0), $name);
