@@ -1,6 +1,7 @@
 # promtool test rules ops/redislock.rules.test.yml
 #
 # For every alert: a series in which it must fire, and one like it, or an earlier moment, in which it must not.
+# tests/system/ops/day.php adds a whole healthy day, whose counts come from real processes.
 rule_files:
   - redislock.rules.yml
 evaluation_interval: 1m

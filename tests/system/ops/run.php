@@ -164,6 +164,9 @@ foreach ([['RedislockFailing', 1, 13], ['RedislockWorkerFailing', 120, 245]] as 
 	expect($ran['status'] === 0, "a cron job that fails every $period min does not raise $alert: $ran[output]");
 }
 
+require __DIR__ . '/day.php';
+check_day($php, $socket, $folder);
+
 // The dashboard: every expression is one that Prometheus understands, about metrics and labels that there are.
 $dashboard = json_decode(file_get_contents(OPS . '/grafana-dashboard.json'), true, 512, JSON_THROW_ON_ERROR);
 $recorded = "groups:\n  - name: dashboard\n    rules:\n";
