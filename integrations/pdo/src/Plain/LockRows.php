@@ -49,9 +49,7 @@ final class LockRows
 			static fn (bool $isFirst): int => $raw->send([...($hasBegun && $isFirst ? [] : $begin), ...$statements]),
 		);
 		if ($raw->hasReplica()) {
-			foreach ($this->claims as $claim) {
-				$raw->awaitReplica($claim->resource, $claim->fence);
-			}
+			$raw->awaitReplica($this->fences);
 			$raw->send($then);
 		}
 	}

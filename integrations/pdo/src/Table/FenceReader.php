@@ -58,14 +58,8 @@ final class FenceReader
 	{
 		try {
 			$this->raw->withRights(function () use ($claims, $lock): void {
-				foreach (Claim::sorted($claims) as $claim) {
-					// Skip the older row, which the claim has already read. If it is absent, MySQL would lock its gap
-					// and hold up other names.
-					$older = $lock && $this->raw->driver === 'mysql' ? [] : $claim->olderResources();
-					$largest = $this->largest($older, $lock, own: $claim);
-					if ($largest !== $claim->fence) {
-						throw $this->refusal($claim, $largest);
-					}
+				foreach (RowGroup::of($this->dialect, $claims) as $group) {
+					$this->compareGroup($group, $lock);
 				}
 			}, isCheck: true);
 		} catch (PDOException $problem) {
@@ -106,6 +100,33 @@ final class FenceReader
 				? $this->hiddenRow()
 				: $problem;
 		}, isCheck: true, mayHaveOtherRole: true);
+	}
+
+	/** Asks about all rows at once, and only reads them one by one to name the lock that is lost. */
+	private function compareGroup(RowGroup $group, bool $lock): void
+	{
+		// Skip the older rows, which the claim has already read. If one is absent, MySQL would lock its gap and hold up
+		// other names.
+		$withOlderRows = !$lock || $this->raw->driver !== 'mysql';
+		if (count($group->claims) > 1 && $this->isCurrent($group, $lock, $withOlderRows)) {
+			return;
+		}
+		foreach ($group->claims as $claim) {
+			$largest = $this->largest($withOlderRows ? $claim->olderResources() : [], $lock, own: $claim);
+			if ($largest !== $claim->fence) {
+				throw $this->refusal($claim, $largest);
+			}
+		}
+	}
+
+	private function isCurrent(RowGroup $group, bool $lock, bool $withOlderRows): bool
+	{
+		try {
+			// Use a locking read if there is a replica, as largest() does.
+			return $group->isCurrent($this->raw->pdo(), $lock || $this->raw->hasReplica(), $withOlderRows);
+		} catch (PDOException $problem) {
+			throw $this->raw->missingOr($problem);
+		}
 	}
 
 	private function refusal(Claim $claim, int $largest): StaleFenceException|CannotFenceException

@@ -31,15 +31,22 @@ final class Replica
 		$this->changes = $dialect->isOnInProxy($pdo, 'statement_level_load_balance');
 	}
 
-	/** @throws CannotFenceException if reads would not see the claim */
-	public function await(PDO $pdo, string $resource, int $fence): void
+	/**
+	 * @param array<array-key, int> $fences those of a RowGroup, by resource
+	 * @throws CannotFenceException if reads would not see the claims
+	 */
+	public function await(PDO $pdo, array $fences): void
 	{
 		if ($this->changes) {
 			throw new CannotFenceException(self::CHANGES . ': ' . self::REMEDY);
 		}
-		$query = $this->dialect->select($resource, lock: false);
+		$isOne = count($fences) === 1;
+		$query = $isOne
+			? $this->dialect->select((string) key($fences), lock: false)
+			: $this->dialect->selectCount($fences, '>=', lock: false);
+		$least = $isOne ? current($fences) : count($fences);
 		$deadline = hrtime(true) + self::WAIT_SECONDS * 1e9;
-		for ($pause = 1000; (int) (Sql::rows($pdo, $query)[0][0] ?? 0) < $fence; $pause = min(2 * $pause, 50_000)) {
+		for ($pause = 1000; (int) (Sql::rows($pdo, $query)[0][0] ?? 0) < $least; $pause = min(2 * $pause, 50_000)) {
 			if (hrtime(true) > $deadline) {
 				throw new CannotFenceException('A proxy sends reads to a replica that is more than '
 					. self::WAIT_SECONDS . ' s behind, so the lock holder would read old data: ' . self::REMEDY);

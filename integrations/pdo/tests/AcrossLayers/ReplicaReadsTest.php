@@ -13,6 +13,7 @@ use RedisLock\Pdo\Table\IdRow;
 use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Job;
+use RedisLock\Pdo\Tests\Support\ListJob;
 use RedisLock\Pdo\Tests\Support\Pgpool;
 use RedisLock\Pdo\Tests\Support\Server;
 use RedisLock\Tests\Support\Databases;
@@ -63,6 +64,21 @@ final class ReplicaReadsTest extends TestCase
 		$pdo = self::$pool->connectWhileBehind();
 		$this->assertSame(0, $pdo->query(self::READ)->fetchColumn());
 		$this->assertSame(1, (new Job($pdo, 5))->$how(self::READ));
+	}
+
+	/** The replica has one of these claims already, as it would after the claim of the job's other connection. */
+	public function testSoDoesAJobWithAListWhoseChecksGoToThePrimary(): void
+	{
+		$job = new ListJob($pdo = self::$pool->connectWhileBehind());
+		$claims = ListJob::claims(['a', 'b', 'c'], 4);
+		$read = fn () => $this->assertSame(1, $pdo->query(self::READ)->fetchColumn());
+		$job->run($claims, [ListJob::READ, $read, self::WRITE, 'DROP TABLE IF EXISTS absent']);
+		self::$pool->pause($this->primary);
+		(new FenceGuard($this->primary))->claim('b', 9);
+		foreach ([self::WRITE, 'DROP TABLE IF EXISTS absent'] as $sql) {
+			$this->assertFails(StaleFenceException::class, '"b"', fn () => $job->run($claims, [$sql]));
+		}
+		$this->assertSame(2, $this->primary->query(self::READ)->fetchColumn());
 	}
 
 	/** A wait inside the transaction would make its snapshot, and never see the claim. */

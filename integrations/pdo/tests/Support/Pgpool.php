@@ -106,7 +106,7 @@ final class Pgpool
 
 			public function prepare(string $query, array $options = []): PDOStatement|false
 			{
-				if (preg_match('/^SELECT fence .*\)$/', $query) === 1 && ++$this->looks === 2) {
+				if (preg_match('/^SELECT (fence .*\)|COUNT.* >= token)$/', $query) === 1 && ++$this->looks === 2) {
 					($this->resume)();
 				}
 				return parent::prepare($query, $options);

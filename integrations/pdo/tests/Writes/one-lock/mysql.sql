@@ -1,0 +1,18 @@
+SELECT COUNT(*) INTO @redislock FROM `redislock_fences` WHERE FALSE;
+INSERT INTO `redislock_fences` (resource, fence, checks) VALUES (x'61', 5, 1) ON DUPLICATE KEY UPDATE checks = checks + (fence < 5), fence = GREATEST(fence, 5);
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) = 5, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'61' LIMIT 1 LOCK IN SHARE MODE;
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) <= 5, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'' LIMIT 1;
+UPDATE `redislock_fences` SET checks = checks + 1 WHERE resource = x'61';
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) = 5, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'61' LIMIT 1 LOCK IN SHARE MODE;
+UPDATE `redislock_fences` SET checks = checks + 1 WHERE resource = x'61';
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) = 5, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'61' LIMIT 1 LOCK IN SHARE MODE;
+SELECT COUNT(*) INTO @redislock FROM `redislock_fences` WHERE FALSE;
+INSERT INTO `redislock_fences` (resource, fence, checks) VALUES (x'00703a61', 6, 1) ON DUPLICATE KEY UPDATE checks = checks + (fence < 6), fence = GREATEST(fence, 6);
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) = 6, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'00703a61' LIMIT 1 LOCK IN SHARE MODE;
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) <= 6, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'61' LIMIT 1;
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) <= 6, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'' LIMIT 1;
+UPDATE `redislock_fences` SET checks = checks + 1 WHERE resource = x'00703a61';
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) = 6, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'00703a61' LIMIT 1 LOCK IN SHARE MODE;
+SELECT ~0 + IF(COALESCE(MAX(fence), 0) <= 6, 0, 1) INTO @redislock FROM `redislock_fences` WHERE resource = x'61' LIMIT 1;
+SELECT fence, checks FROM `redislock_fences` WHERE resource = x'00703a61' LIMIT 1;
+SELECT fence, checks FROM `redislock_fences` WHERE resource = x'61' LIMIT 1;

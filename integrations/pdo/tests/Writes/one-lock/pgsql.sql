@@ -1,0 +1,13 @@
+INSERT INTO "redislock_fences" AS guard (resource, fence, checks) VALUES (decode('61', 'hex'), 5, 1) ON CONFLICT (resource) DO UPDATE SET fence = 5, checks = guard.checks + 1 WHERE guard.fence < 5;
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('61', 'hex') FOR SHARE), '0') = 5 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('', 'hex')), '0') <= 5 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('61', 'hex') FOR SHARE), '0') = 5 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('61', 'hex') FOR SHARE), '0') = 5 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+INSERT INTO "redislock_fences" AS guard (resource, fence, checks) VALUES (decode('00703a61', 'hex'), 6, 1) ON CONFLICT (resource) DO UPDATE SET fence = 6, checks = guard.checks + 1 WHERE guard.fence < 6;
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('00703a61', 'hex') FOR SHARE), '0') = 6 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('61', 'hex')), '0') <= 6 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('', 'hex')), '0') <= 6 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('00703a61', 'hex') FOR SHARE), '0') = 6 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+SELECT CAST(CASE WHEN COALESCE((SELECT fence FROM "redislock_fences" WHERE resource = decode('61', 'hex')), '0') <= 6 THEN '0' ELSE 'redislock: stale fence' END AS INT);
+SELECT fence, checks FROM "redislock_fences" WHERE resource = decode('00703a61', 'hex') LIMIT 1;
+SELECT fence, checks FROM "redislock_fences" WHERE resource = decode('61', 'hex') LIMIT 1;

@@ -1,0 +1,13 @@
+INSERT INTO "redislock_fences" AS guard (resource, fence, checks) VALUES (x'61', 5, 1) ON CONFLICT (resource) DO UPDATE SET fence = 5, checks = guard.checks + 1 WHERE guard.fence < 5;
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) = 5)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'61');
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) <= 5)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'');
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) = 5)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'61');
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) = 5)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'61');
+INSERT INTO "redislock_fences" AS guard (resource, fence, checks) VALUES (x'00703a61', 6, 1) ON CONFLICT (resource) DO UPDATE SET fence = 6, checks = guard.checks + 1 WHERE guard.fence < 6;
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) = 6)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'00703a61');
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) <= 6)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'61');
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) <= 6)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'');
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) = 6)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'00703a61');
+SELECT abs(-9223372036854775807 - (NOT coalesce(max(fence), 0) <= 6)) FROM (SELECT fence FROM "redislock_fences" WHERE resource = x'61');
+SELECT fence, checks FROM "redislock_fences" WHERE resource = x'00703a61' LIMIT 1;
+SELECT fence, checks FROM "redislock_fences" WHERE resource = x'61' LIMIT 1;
