@@ -14,6 +14,8 @@ declare(strict_types=1);
 require __DIR__ . '/../../php/include/process.inc';
 require __DIR__ . '/../../php/include/sentinel.inc';
 
+const PASSWORD = 'p@ss:/word';
+
 const WORKER = <<<'PHP'
 	$client = new RedisLock\Client($argument, prefix());
 	for ($i = 0, $grants = [];; $i++) {
@@ -35,7 +37,8 @@ const WORKER = <<<'PHP'
 
 // Like a framework's queue, it keeps its connection until a command fails.
 const PRODUCER = <<<'PHP'
-	$redis = new RespConnection("tcp://127.0.0.1:$argument", 120.0);
+	$redis = new RespConnection("tcp://127.0.0.1:$argument[0]", 120.0);
+	$redis->must('AUTH', $argument[1]);
 	$jobs = [];
 	try {
 		do {
@@ -76,7 +79,8 @@ function fail_over(Watched $watched, string $commands): RedisServer
 {
 	$old = $watched->master();
 	$sentinel = $watched->sentinels[0];
-	$variables = "MASTER=redis://127.0.0.1:$old->port SENTINEL=redis://127.0.0.1:$sentinel->port";
+	// The master's URL has the form of the checklist's.
+	$variables = 'MASTER=' . $old->tcpDsn(':' . rawurlencode(PASSWORD), '/0') . " SENTINEL=redis://127.0.0.1:$sentinel->port";
 	$isOver = fn () => !preg_grep('/in_progress/', $sentinel->connect()->must('SENTINEL', 'MASTER', Watched::NAME));
 	for ($try = 0; $try < 5; $try++) {
 		$said = shell_exec("$variables sh -c " . escapeshellarg($commands) . ' 2>&1');
@@ -98,12 +102,21 @@ $watched = new Watched(downAfter: 5000);
 foreach ($watched->sentinels as $sentinel) {
 	$sentinel->connect()->must('SENTINEL', 'SET', Watched::NAME, 'failover-timeout', 30_000);
 }
+foreach ($watched->servers as $server) {
+	$server->connect()->must('CONFIG', 'SET', 'masterauth', PASSWORD);
+	$server->connect()->must('CONFIG', 'SET', 'requirepass', PASSWORD);
+	$server->password = PASSWORD;
+}
+foreach ($watched->sentinels as $sentinel) {
+	$sentinel->connect()->must('SENTINEL', 'SET', Watched::NAME, 'auth-pass', PASSWORD);
+}
+$login = ':' . rawurlencode(PASSWORD);
 // The long timeout outlasts the pause, after which the old master would still answer.
 $workers = array_map(
-	fn (string $options) => new Worker(WORKER, $watched->dsn(query: $options)),
+	fn (string $options) => new Worker(WORKER, $watched->dsn($login, $options)),
 	['', 'replicas=1', 'timeout=30', 'replicas=1&timeout=30'],
 );
-$job = $watched->client()->lock('long job', 30.0, renewFor: 3600.0);
+$job = (new RedisLock\Client($watched->dsn($login), prefix()))->lock('long job', 30.0, renewFor: 3600.0);
 $job->acquire(30.0);
 $grants = [lock_key($job->name) => $job->token()];
 
@@ -112,7 +125,7 @@ for ($round = 1; $round <= $rounds; $round++) {
 	$watched->settle();
 	$old = $watched->master();
 	await_grants($workers, $old, $grants);
-	$producer = new Worker(PRODUCER, $old->port);
+	$producer = new Worker(PRODUCER, [$old->port, PASSWORD]);
 	$producer->hear();
 	$new = fail_over($watched, $commands);
 	$lost = array_diff($producer->hear(), $new->connect()->must('LRANGE', 'queue', 0, -1));
