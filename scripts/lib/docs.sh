@@ -69,6 +69,41 @@ find_promtool() {
 # Debian 12 has no separate package for it.
 download_promtool() { apt-get download -q promtool || apt-get download -q prometheus; }
 
+# Prints a folder with the unpacked Debian packages whose configuration files the manual edits. The machine's own files
+# may have been changed, and installing these packages would start their servers at every boot.
+find_stock_files() {
+	local folder=$build_root/stock package
+	local download=(apt-get download -q redis-server redis-sentinel supervisor mariadb-server prometheus
+		"php$("$PHP_CONFIG" --version | cut -d. -f1,2)-"{fpm,common})
+	if [ ! -e "$folder/complete" ]; then
+		say "fetching the stock configuration files"
+		rm -rf "$folder"
+		mkdir -p "$folder"
+		(cd "$folder" && { "${download[@]}" || { alone update_lists && "${download[@]}"; }; } &&
+			for package in ./*.deb; do dpkg-deb -x "$package" . || exit; done && rm ./*.deb && touch complete) \
+			>"$build_root/stock.log" 2>&1 || { tail -n 20 "$build_root/stock.log" >&2; return 1; }
+	fi
+	printf '%s\n' "$folder"
+}
+
+name_system_in_use() {
+	local name="docs: the procedures on a system in use" options stock promtool
+	wanted "$name" || return 0
+	need php-fpm has_fpm
+	need systemd command -v systemd-analyze
+	need python3-pkg-resources /usr/bin/python3 -c 'import pkg_resources'
+	need mariadb-server has_program mariadbd
+	need php-mysql php_has pdo_mysql
+	need zip command -v zip
+	install_missing
+	stock=$(find_stock_files) || { fail "$name" "cannot get Debian's packages"; return; }
+	promtool=$(find_promtool) || { fail "$name" "there is no promtool"; return; }
+	mapfile -t options < <(php_options "$so")
+	program "$name" "$root/integrations/pdo/with-database" pgsql -- \
+		env "TEST_PHP_EXTRA_ARGS=${options[*]@Q}" "TEST_STOCK=$stock" "TEST_PROMTOOL=$promtool" "$(php_binary)" "${options[@]}" \
+		-d extension=pdo_pgsql -d extension=mysqlnd -d extension=pdo_mysql "$root/tests/system/docs/in_use/run.php" "$root/docs"
+}
+
 update_lists() {
 	local sudo=()
 	[ "$(id -u)" -eq 0 ] || sudo=(sudo)

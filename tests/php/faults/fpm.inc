@@ -33,8 +33,9 @@ final class Fpm
 	 * @param string $code what each request runs; shared.inc is loaded
 	 * @param array<string, string> $settings of the pool
 	 * @param string|null $options PHP's command line options; null: those of this test
+	 * @param (Closure(string): string)|null $configure gets the folder, and returns a php-fpm.conf that listens on its fpm.sock
 	 */
-	public function __construct(string $code, array $settings = [], ?string $options = null)
+	public function __construct(string $code, array $settings = [], ?string $options = null, ?Closure $configure = null)
 	{
 		$this->folder = rtrim(sys_get_temp_dir(), '/') . '/redislock-' . getmypid() . '-' . bin2hex(random_bytes(4));
 		mkdir($this->folder, 0700) || throw new RuntimeException("cannot make $this->folder");
@@ -44,7 +45,7 @@ final class Fpm
 		foreach ($pool as $name => $value) {
 			$configuration .= "$name = $value\n";
 		}
-		file_put_contents("$this->folder/fpm.conf", $configuration);
+		file_put_contents("$this->folder/fpm.conf", $configure === null ? $configuration : $configure($this->folder));
 		// What php_command() has for the interpreter, the FPM of the same version takes as well.
 		$options ??= substr(php_command(), strlen(escapeshellarg(PHP_BINARY)));
 		// FPM leaves the process group, so the shell must outlive a signal to that group and end it.

@@ -18,8 +18,9 @@ final class Section
 			throw new RuntimeException("$page has no section \"$heading\"");
 		}
 		// Each line of a block becomes inline code, so that all commands look alike.
-		$inline = fn (array $block) => preg_replace('/^.+$/m', '`$0`', $block[1]);
-		$this->text = preg_replace('/\s+/', ' ', preg_replace_callback('/^```\w*\n(.*?)^```/ms', $inline, $found[1]));
+		$inline = fn (array $block) => preg_replace('/^ *(.+)$/m', '`$1`', $block[1]);
+		$text = preg_replace_callback('/^ *```\w*\n(.*?)^ *```/ms', $inline, $found[1]);
+		$this->text = preg_replace('/\s+/', ' ', $text);
 	}
 
 	/**

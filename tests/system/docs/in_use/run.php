@@ -2,11 +2,13 @@
 
 /*
  * Follows the manual's procedures for Redis beside a held lock and a queue, and then restarts and fails over.
- * The commands and their order come from the pages, so a harmful change to a page fails here.
+ * The commands and their order come from the pages, so a harmful change to a page fails here. It also gives the blocks
+ * that Blocks::SCENES lists to the real programs, with Debian's stock files.
  *
  *   php run.php DOCS [SCENE]
  *
  * DOCS is the manual's folder, which may also be that of an older version. TEST_PHP_EXTRA_ARGS has the options of PHP.
+ * name_system_in_use in scripts/lib/docs.sh provides the rest: TEST_STOCK, TEST_PROMTOOL and a PostgreSQL.
  */
 
 declare(strict_types=1);
@@ -15,16 +17,24 @@ define('ROOT', dirname(__DIR__, 4));
 
 require ROOT . '/tests/php/include/process.inc';
 require ROOT . '/tests/php/include/sentinel.inc';
+require ROOT . '/tests/php/faults/fpm.inc';
 require __DIR__ . '/Application.php';
+require __DIR__ . '/Blocks.php';
+require __DIR__ . '/Machine.php';
+require __DIR__ . '/Stock.php';
 require __DIR__ . '/Section.php';
 require __DIR__ . '/System.php';
 require __DIR__ . '/scenes.php';
+require __DIR__ . '/stock_databases.php';
+require __DIR__ . '/stock_hosts.php';
+require __DIR__ . '/stock_redis.php';
 
 $docs = $argv[1];
 $scenes = [
 	['replicas', 'operations/failover.md', 'Partitioned masters'],
 	['password', 'reference/configuration.md', 'Rotating credentials'],
 	['move', 'operations/redis-setup.md', 'Moving to another server'],
+	['first_password', 'operations/redis-setup.md', 'Adding a password'],
 	['acl_user', 'operations/redis-setup.md', 'ACL permissions'],
 	['breaking_a_lock', 'troubleshooting.md', 'Breaking a lock'],
 ];
@@ -56,6 +66,18 @@ foreach ($scenes as [$scene, $page, $heading]) {
 		check(false, "$scene in $page: " . $thrown->getMessage());
 	}
 	// The servers of a scene end with its objects.
+	gc_collect_cycles();
+}
+$blocks = new Blocks($docs);
+foreach (Blocks::SCENES as $scene => $texts) {
+	if ($scene !== ($argv[2] ?? $scene)) {
+		continue;
+	}
+	try {
+		$scene(...array_map($blocks->find(...), $texts));
+	} catch (Throwable $thrown) {
+		check(false, "$scene: " . $thrown->getMessage());
+	}
 	gc_collect_cycles();
 }
 done();

@@ -91,6 +91,38 @@ function password(string $scene, Section $section): void
 	}
 }
 
+function first_password(string $scene, Section $section): void
+{
+	$system = new System($scene, SNAPSHOTS);
+	$onServers = function (string ...$settings) use ($system): void {
+		foreach ($system->watched->servers as $server) {
+			$server->connect()->must('CONFIG', 'SET', ...$settings);
+		}
+	};
+	$system->follow($section, [
+		'/Let all clients/' => function () use ($system): void {
+			$system->application->login = ['app', 'PASSWORD'];
+			$system->application->deploy($system->watched->dsn('app:PASSWORD'));
+		},
+		'/`masteruser` and `masterauth`/' => fn () => $onServers('masteruser', 'app', 'masterauth', 'PASSWORD'),
+		'/`auth-user` and `auth-pass`/' => function () use ($system): void {
+			foreach ($system->watched->sentinels as $sentinel) {
+				$login = ['auth-user', 'app', 'auth-pass', 'PASSWORD'];
+				$sentinel->connect()->must('SENTINEL', 'SET', Watched::NAME, ...$login);
+			}
+		},
+		'/Set `requirepass`/' => function () use ($system, $onServers): void {
+			$onServers('requirepass', 'other');
+			foreach ($system->watched->servers as $server) {
+				$server->password = 'other';
+			}
+		},
+	]);
+	if ($system->restart()) {
+		$system->failOver();
+	}
+}
+
 function acl_user(string $scene, Section $section): void
 {
 	$system = new System($scene, SNAPSHOTS + ['user' => ['app', 'on', '>secret', '~*', '+@all']]);
