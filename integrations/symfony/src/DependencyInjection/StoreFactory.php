@@ -42,8 +42,8 @@ final class StoreFactory
 	}
 
 	/**
-	 * @param object|string $connection "redislock" (the store of the bundle), a DSN, a store, a Client, a closure that makes
-	 *        one, or what Symfony knows
+	 * @param object|string $connection "redislock" (the store of the bundle), a DSN, a store, a Client, a closure that LockStore
+	 *        accepts, or what Symfony knows
 	 */
 	public function createStore(#[\SensitiveParameter] object|string $connection): PersistingStoreInterface
 	{

@@ -1,0 +1,70 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\DependencyInjection;
+
+use RedisLock\Client;
+use RedisLock\Symfony\Config\ClientFactory;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\DependencyInjection\Definition;
+
+/**
+ * Reads the definition of the Client service, which the application may have replaced. Only ask about its arguments
+ * after Symfony has resolved parent definitions and named arguments.
+ *
+ * @internal
+ */
+final class ClientService
+{
+	/** These take the servers and the prefix as their first arguments. null stands for the constructor. */
+	private const FACTORIES = [null, [ClientFactory::class, 'create'], [ClientFactory::class, 'construct']];
+
+	private const POSITIONS = ['servers' => 0, 'prefix' => 1];
+
+	private readonly Definition $definition;
+
+	public function __construct(ContainerBuilder $container)
+	{
+		$this->definition = $container->findDefinition(Client::class);
+	}
+
+	public function isReplaced(): bool
+	{
+		return $this->definition->getFactory() !== [ClientFactory::class, 'create'];
+	}
+
+	/** Whether the container may answer each request for the service with another client, such as a tenant's. */
+	public function mayChange(): bool
+	{
+		return !$this->definition->isShared() || $this->definition->isSynthetic();
+	}
+
+	/** A text, a parameter and an environment variable are configuration. An expression or a service is code. */
+	public function getsPrefixFromCode(): bool
+	{
+		return $this->isBuiltByCode() || is_object($this->argument('prefix'));
+	}
+
+	/** @return list<'servers'|'prefix'> none for a client that the application's code builds, because we cannot tell */
+	public function omittedArguments(): array
+	{
+		if ($this->isBuiltByCode() || $this->definition->getClass() !== Client::class) {
+			return [];
+		}
+		$arguments = ['servers' => $this->argument('servers'), 'prefix' => $this->argument('prefix')];
+		return array_keys($arguments, null, true);
+	}
+
+	private function isBuiltByCode(): bool
+	{
+		return $this->definition->isSynthetic() || !in_array($this->definition->getFactory(), self::FACTORIES, true);
+	}
+
+	/** @param 'servers'|'prefix' $name */
+	private function argument(string $name): mixed
+	{
+		$arguments = $this->definition->getArguments();
+		return $arguments[self::POSITIONS[$name]] ?? $arguments[$name] ?? null;
+	}
+}
