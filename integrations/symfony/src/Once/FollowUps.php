@@ -15,6 +15,7 @@ use Symfony\Component\Messenger\Event\SendMessageToTransportsEvent;
 use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
+use Symfony\Component\Messenger\Stamp\DelayStamp;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
 use Symfony\Component\Messenger\Stamp\SentStamp;
 use WeakMap;
@@ -139,7 +140,7 @@ final class FollowUps
 		$name = (string) $stamp->getKey();
 		$this->marks[$call] ??= [];
 		$mark = $this->marks[$call][$name] ??= new Mark($call, $name);
-		$mark->set($locks, $stamp->getTtl());
+		$mark->set($locks, DeduplicationTtl::of($stamp, $envelope->last(DelayStamp::class)));
 		if ($mark->substitute === null) {
 			return [$envelope, $mark];
 		}
@@ -156,7 +157,7 @@ final class FollowUps
 			$followUp->afterTransaction($isCommitted);
 		};
 		$call->afterTransaction('follow-up ' . spl_object_id($followUp), $listener);
-		$mark->renew();
+		$mark->extend($key->getRemainingLifetime());
 	}
 
 	/** Messenger 7.3 has no MessageSentToTransportsEvent. It has no batches either, so the result stands in for it. */

@@ -57,17 +57,26 @@ final class Mark
 			} else {
 				$this->substitute = "$this->resource:" . bin2hex(random_bytes(8));
 			}
+		} elseif ($this->ttl < $ttl) {
+			// A middleware has delayed the message since the mark was set, or this is another message.
+			$this->extend($ttl);
 		}
 		$this->users++;
 	}
 
-	/** Call it after the deduplication lock was taken, so that the mark does not expire first. */
-	public function renew(): void
+	/**
+	 * Call it after the deduplication lock was taken, so that the mark does not expire first.
+	 *
+	 * @param float|null $seconds how long that lock lasts. The mark's TTL never gets shorter
+	 */
+	public function extend(?float $seconds): void
 	{
 		try {
 			// Without a TTL, the store chooses one, and Symfony cannot refresh the lock.
 			if ($this->ttl) {
-				$this->lock?->refresh();
+				$ttl = max($this->ttl, $seconds ?? 0.0);
+				$this->lock?->refresh($ttl);
+				$this->ttl = $ttl;
 			}
 		} catch (LockConflictedException) {
 			// The mark has expired. That only matters if the process is killed, so it must not fail the dispatch.

@@ -97,6 +97,10 @@ require_once __DIR__ . '/../../../pdo/tests/Reliances/Wildcards.php';
  *   DeduplicateMiddleware creates its locks through createLockFromKey().
  *   On a change: Error, because that factory has no store of its own.
  *
+ * Once/DeduplicationTtl
+ *   DeduplicateMiddleware needs only a LockFactory, and passes its TTL to createLockFromKey().
+ *   On a change: OnceDeduplicationTest.
+ *
  * The bundle and its passes
  *   The tag container.hot_path.
  *   On a change: A dispatch gets slower, which bench/pages shows.

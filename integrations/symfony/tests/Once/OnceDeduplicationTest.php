@@ -17,9 +17,12 @@ use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Symfony\Tests\Support\Child;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RedisLock\Tests\Support\Environment;
+use RedisLock\Tests\Support\Php;
 use RedisServer;
+use Symfony\Component\Lock\Exception\LockAcquiringException;
 use Symfony\Component\Messenger\Middleware\DeduplicateMiddleware;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
+use Symfony\Component\Messenger\Stamp\DelayStamp;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
 /** A callback queues a follow-up with a DeduplicateStamp in its own transaction. */
@@ -106,6 +109,21 @@ final class OnceDeduplicationTest extends FenceTestCase
 		});
 	}
 
+	/** A kill may come at any moment, so the mark must be long enough before Messenger takes its lock. */
+	#[TestWith(['sender'])]
+	#[TestWith(['middleware'])]
+	public function testTheMarkOutlivesALockThatIncludesTheMessagesDelay(string $delayedBy): void
+	{
+		$this->startWithSlowMiddleware();
+		$command = [...Php::command(), __DIR__ . '/delaying-messenger.php', $delayedBy];
+		$process = proc_open($command, [1 => ['pipe', 'w'], ['redirect', 1]], $pipes);
+		$output = (string) stream_get_contents($pipes[1]);
+		$this->assertSame(0, proc_close($process), $output);
+		$seconds = json_decode($output, true);
+		$this->assertSame(['before', 'lock', 'after'], array_keys($seconds));
+		$this->assertGreaterThan(3600.0, min($seconds), $output);
+	}
+
 	#[TestWith([null])]
 	#[TestWith([0.1])]
 	public function testAMarkThatCannotBeRenewedDoesNotFailTheDispatch(?float $ttl): void
@@ -126,6 +144,22 @@ final class OnceDeduplicationTest extends FenceTestCase
 		$this->step($send);
 		$send();
 		$this->assertSame(1, $this->queued());
+
+		// Whether Messenger adds the delay to the TTL decides alone whether the quorum accepts a delayed message.
+		$delayed = fn (string $name) =>
+			$this->app->queue(new Work(), new DeduplicateStamp($name, 120.0), new DelayStamp(60_000));
+		$outcome = static function (Closure $work): string {
+			try {
+				$work();
+				return 'queued';
+			} catch (LockAcquiringException) {
+				return 'refused';
+			}
+		};
+		$this->assertSame(
+			$outcome(static fn () => $delayed('outside')),
+			$outcome(fn () => $this->step(static fn () => $delayed('inside'), 'delayed')),
+		);
 	}
 
 	/** A skipped call proves nothing about another process that is in a transaction with the same ID. */
