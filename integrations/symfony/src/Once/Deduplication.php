@@ -10,7 +10,7 @@ use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Symfony\Component\Messenger\Middleware\StackInterface;
 
 /**
- * Wraps deduplicate_middleware on a bus, so that FollowUps sees each message that takes a lock there.
+ * Wraps deduplicate_middleware on a bus, so that DeduplicatedMessages sees each message that takes a lock there.
  *
  * @internal
  */
@@ -20,12 +20,12 @@ final class Deduplication implements MiddlewareInterface
 	public function __construct(
 		private readonly MiddlewareInterface $inner,
 		private readonly LockFactory $locks,
-		private readonly FollowUps $followUps,
+		private readonly DeduplicatedMessages $deduplicated,
 	) {
 	}
 
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
-		return $this->followUps->deduplicate($this->inner, $this->locks, $envelope, $stack);
+		return $this->deduplicated->deduplicate($this->inner, $this->locks, $envelope, $stack);
 	}
 }

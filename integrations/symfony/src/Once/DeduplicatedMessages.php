@@ -30,7 +30,7 @@ use WeakMap;
  *
  * @internal
  */
-final class FollowUps
+final class DeduplicatedMessages
 {
 	/** Messenger 8.2 takes a new lock for a received message that has this stamp. */
 	private const REDISPATCH = 'Symfony\Component\Messenger\Stamp\RedispatchStamp';
@@ -38,7 +38,7 @@ final class FollowUps
 	/** @var WeakMap<OnceCall, array<string, Mark>> by the name of the deduplication lock */
 	private WeakMap $marks;
 
-	/** @var array<int, FollowUp> those that Messenger has not reported as sent, by the object id of their key */
+	/** @var array<int, DeduplicatedMessage> those that are not yet reported as sent, by the object id of their key */
 	private array $unsent = [];
 
 	/** @param LockFactory|null $locks that of Symfony's own service. We assume it for a middleware that we cannot see */
@@ -129,8 +129,8 @@ final class FollowUps
 	}
 
 	/**
-	 * Adds a user to the message's mark, whom the caller or its FollowUp removes. A dispatch can come here from
-	 * dispatch(), and then from deduplicate() or onSend(), so the mark stays until the last of them is done.
+	 * Adds a user to the message's mark. The caller or its DeduplicatedMessage removes that user. A dispatch can come
+	 * here from dispatch(), and then from deduplicate() or onSend(), so the mark stays until the last of them is done.
 	 *
 	 * @return array{Envelope, Mark} the message has another key if a dead attempt may hold the lock of its own
 	 */
@@ -151,12 +151,13 @@ final class FollowUps
 
 	private function follow(OnceCall $call, Key $key, LockFactory $locks, Mark $mark): void
 	{
-		$followUp = $this->unsent[spl_object_id($key)] = new FollowUp($call, $key, $locks, $mark);
-		$listener = function (bool $isCommitted) use ($followUp, $key): void {
+		$message = new DeduplicatedMessage($call, $key, $locks, $mark);
+		$this->unsent[spl_object_id($key)] = $message;
+		$listener = function (bool $isCommitted) use ($message, $key): void {
 			unset($this->unsent[spl_object_id($key)]);
-			$followUp->afterTransaction($isCommitted);
+			$message->afterTransaction($isCommitted);
 		};
-		$call->afterTransaction('follow-up ' . spl_object_id($followUp), $listener);
+		$call->afterTransaction('follow-up ' . spl_object_id($message), $listener);
 		$mark->extend($key->getRemainingLifetime());
 	}
 
@@ -171,14 +172,14 @@ final class FollowUps
 
 	private function afterSend(Envelope $envelope): void
 	{
-		$followUp = $this->find($envelope);
-		if ($followUp !== null) {
-			unset($this->unsent[spl_object_id($followUp->key)]);
-			$followUp->afterSend();
+		$message = $this->find($envelope);
+		if ($message !== null) {
+			unset($this->unsent[spl_object_id($message->key)]);
+			$message->afterSend();
 		}
 	}
 
-	private function find(Envelope $envelope): ?FollowUp
+	private function find(Envelope $envelope): ?DeduplicatedMessage
 	{
 		$key = $envelope->last(DeduplicateStamp::class)?->getKey();
 		return $key === null ? null : $this->unsent[spl_object_id($key)] ?? null;

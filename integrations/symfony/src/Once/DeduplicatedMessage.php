@@ -14,7 +14,7 @@ use Symfony\Component\Lock\LockFactory;
  *
  * @internal
  */
-final class FollowUp
+final class DeduplicatedMessage
 {
 	/** @var (Closure(): bool)|null whether a rollback could undo the sending. null: none is under way */
 	private ?Closure $mayBeUndone = null;
