@@ -12,6 +12,7 @@ use Symfony\Component\DependencyInjection\Compiler\AnalyzeServiceReferencesPass;
 use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Definition;
+use Symfony\Component\Messenger\Middleware\DeduplicateMiddleware;
 
 /**
  * Gives the fence table and the DBAL middleware to an application that injects Once. That is only known after
@@ -27,6 +28,7 @@ final class OncePass implements CompilerPassInterface
 		if (!$container->hasDefinition(Databases::class)) {
 			return;
 		}
+		self::allowSkippingDeduplication($container);
 		$databases = $container->getDefinition(Databases::class);
 		if (self::isUsed($container)) {
 			$databases->replaceArgument(2, true);
@@ -44,6 +46,17 @@ final class OncePass implements CompilerPassInterface
 				$configuration = $container->findDefinition("doctrine.dbal.{$name}_connection.configuration");
 				$others = array_column($configuration->getMethodCalls(), 1, 0)['setMiddlewares'][0] ?? [];
 				$configuration->addMethodCall('setMiddlewares', [[$middleware, ...$others]]);
+			}
+		}
+	}
+
+	/** Symfony's own middleware does nothing for a message without its stamp. */
+	private static function allowSkippingDeduplication(ContainerBuilder $container): void
+	{
+		foreach ($container->getDefinitions() as $id => $wrapper) {
+			if ($wrapper->getClass() === LazyDeduplication::class) {
+				$inner = $container->findDefinition(substr($id, strlen(DeduplicationPass::WRAPPER)));
+				Arguments::replace($wrapper, 'isSymfonys', $inner->getClass() === DeduplicateMiddleware::class);
 			}
 		}
 	}

@@ -97,6 +97,10 @@ require_once __DIR__ . '/../../../pdo/tests/Reliances/Wildcards.php';
  *   DeduplicateMiddleware creates its locks through createLockFromKey().
  *   On a change: Error, because that factory has no store of its own.
  *
+ * LazyDeduplication
+ *   DeduplicateMiddleware only passes a message on if that has no DeduplicateStamp.
+ *   On a change: Nothing. Compare it with each new Messenger.
+ *
  * Once/DeduplicationTtl
  *   DeduplicateMiddleware needs only a LockFactory, and passes its TTL to createLockFromKey().
  *   On a change: OnceDeduplicationTest.

@@ -12,8 +12,11 @@ use RedisLock\Symfony\Handling\FencedWrites;
 use RedisLock\Symfony\Handling\HandlerGuard;
 use RedisLock\Symfony\Handling\Locker;
 use RedisLock\Symfony\LockStore;
+use RedisLock\Symfony\Once\DeduplicatedMessages;
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\FenceTestCase;
+use Symfony\Component\Messenger\Middleware\DeduplicateMiddleware;
+use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
 /** The services for locked messages are only created for the first such message. */
@@ -42,6 +45,30 @@ final class LazyServicesTest extends FenceTestCase
 		$this->assertSame([], $created());
 		$shop->handle(fn () => null);
 		$this->assertSame([Delivery::class, Locker::class, HandlerGuard::class, FencedWrites::class], $created());
+	}
+
+	#[Group('since-symfony-7')]
+	public function testOnlyAMessageWithADeduplicateStampCreatesTheServicesForIt(): void
+	{
+		$shop = $this->shop('sqlite', self::SETTINGS);
+		$container = $shop->service('kernel')->getContainer();
+		$created = fn (): array => array_values(array_intersect(
+			[DeduplicateMiddleware::class, DeduplicatedMessages::class],
+			array_map(get_debug_type(...), [...$this->services, ...$this->privates]),
+		));
+		$shop->queue(new Work());
+		$this->assertSame([], $created->call($container));
+		$shop->queue(new Work(), new DeduplicateStamp('a'));
+		$this->assertSame([DeduplicateMiddleware::class, DeduplicatedMessages::class], $created->call($container));
+	}
+
+	#[Group('since-symfony-7')]
+	public function testADecoratorOfTheDeduplicationSeesAMessageWithoutTheStamp(): void
+	{
+		$shop = $this->shop('sqlite', self::SETTINGS + ['stamping' => true]);
+		$shop->queue(new Work());
+		$shop->queue(new Work());
+		$this->assertCount(1, $shop->column('SELECT id FROM messenger_messages'));
 	}
 
 	#[TestWith(['pgsql'])]
