@@ -73,7 +73,8 @@ function scrape_day(string $job, array $counts): array
 			}
 		}
 		[$name, $labels] = explode('{', rtrim($series, '}')) + [1 => ''];
-		$input[] = ['series' => $name . '{' . rtrim("job=\"$job\",$labels", ',') . '}', 'values' => implode(' ', $values)];
+		$labels = rtrim("job=\"$job\",$labels", ',');
+		$input[] = ['series' => $name . '{' . $labels . '}', 'values' => implode(' ', $values)];
 	}
 	return $input;
 }
