@@ -34,6 +34,8 @@ final class ReferenceTest extends TestCase
 
 	public function testEverySettingIsListedWithItsVariable(): void
 	{
+		// The settings for sessions need this optional package, which Composer does not install for the tests.
+		require_once __DIR__ . '/../../../session/src/LockingHandler.php';
 		$variables = [];
 		foreach (self::settings() as $name => $node) {
 			$variables[$name] = self::acceptsVariable($name, $node) ? 'Any' : 'None';
