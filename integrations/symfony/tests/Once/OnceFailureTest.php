@@ -156,6 +156,7 @@ final class OnceFailureTest extends WebhookTestCase
 		$this->assertSame([['UnrecoverableMessageHandlingException', 'handled'], 750], [$fates, $this->cents()]);
 	}
 
+	#[Group('second-level-cache')]
 	#[TestWith(['default'])]
 	#[TestWith(['second'])]
 	public function testNoCacheKeepsWhatWasRolledBack(string $name): void
@@ -216,6 +217,7 @@ final class OnceFailureTest extends WebhookTestCase
 		$this->assertSame(1000, $this->entities->find(Wallet::class, 1)->cents);
 	}
 
+	#[Group('second-level-cache')]
 	public function testTheCacheStaysIfNoWriteIsRolledBack(): void
 	{
 		$this->start('web');

@@ -4,6 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Fence\Webhook;
 
 use Closure;
+use Composer\InstalledVersions;
 use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
 use RedisLock\Symfony\Tests\Fence\App\Handlers;
@@ -94,8 +95,12 @@ final class Kernel extends BaseKernel
 			'connection' => 'default',
 			'mappings' => ['App' => ['dir' => __DIR__ . '/Entity', 'prefix' => __NAMESPACE__ . '\Entity']],
 			'result_cache_driver' => $pool,
-			'second_level_cache' => ['enabled' => true, 'region_cache_driver' => $pool],
 		];
+		// Since ORM 3.8, this cache needs a package that not every mirror has. The script ./test always has the cache.
+		$needsPlugin = version_compare(InstalledVersions::getVersion('doctrine/orm'), '3.8', '>=');
+		if (!$needsPlugin || InstalledVersions::isInstalled('doctrine/orm-plugin-second-level-cache')) {
+			$manager['second_level_cache'] = ['enabled' => true, 'region_cache_driver' => $pool];
+		}
 		$container->extension('doctrine', [
 			'dbal' => ['connections' => [
 				'default' => ['url' => '%env(DATABASE_URL)%', 'result_cache' => 'doctrine_pool'],
