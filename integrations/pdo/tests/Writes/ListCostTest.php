@@ -31,7 +31,8 @@ final class ListCostTest extends TestCase
 				$this->assertSame([$costs[1], $costs[1]], [$costs[2], $costs[100]], "$prefix$way");
 			}
 		}
-		$this->assertEquals(2 * count(ListJob::WAYS) * 4 * 2, $pdo->query('SELECT SUM(value) FROM writes')->fetchColumn());
+		$jobs = $fence / 100;
+		$this->assertEquals(2 * $jobs, $pdo->query('SELECT SUM(value) FROM writes')->fetchColumn());
 	}
 
 	/** The second connection asks whether it reaches the table in which the first has locked the rows. */

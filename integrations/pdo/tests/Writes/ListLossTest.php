@@ -166,7 +166,7 @@ final class ListLossTest extends TestCase
 		$names = array_map(strval(...), range(100, 199));
 		$claims = ListJob::claims($names, 1);
 		$this->job->run($claims, [ListJob::WRITE]);
-		$this->other->query($driver === 'mysql' ? 'ANALYZE TABLE redislock_fences' : 'ANALYZE redislock_fences')->fetchAll();
+		$this->other->query(($driver === 'mysql' ? 'ANALYZE TABLE' : 'ANALYZE') . ' redislock_fences')->fetchAll();
 		$probe = function () use ($names): void {
 			$this->assertSame($names, $this->lockedAmong([...$names, '150b']));
 			$this->assertSame([true, true, true], array_map($this->overtake(...), ['0', '150a', 'z'], [1, 1, 1]));
