@@ -68,7 +68,8 @@ $program = strtr(BLOCK, [
 $start = fn () => new Worker($program, settings: ['redislock.servers' => $server->dsn(), 'redislock.timeout' => '30']);
 $leader = $start();
 same('step', $leader->hear(), 'the first worker leads');
-$tool = php_command(['redislock.servers' => $server->dsn()]) . ' ' . escapeshellarg(__DIR__ . '/../../../bin/redislock');
+$tool = php_command(['redislock.servers' => $server->dsn()]) . ' '
+	. escapeshellarg(__DIR__ . '/../../../bin/redislock');
 check(str_contains(shell_exec("$tool ls"), (string) $leader->pid), 'ls shows who leads');
 foreach (['TERM', 'INT', 'QUIT'] as $signal) {
 	$next = $start();

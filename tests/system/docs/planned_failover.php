@@ -80,7 +80,8 @@ function fail_over(Watched $watched, string $commands): RedisServer
 	$old = $watched->master();
 	$sentinel = $watched->sentinels[0];
 	// The master's URL has the form of the checklist's.
-	$variables = 'MASTER=' . $old->tcpDsn(':' . rawurlencode(PASSWORD), '/0') . " SENTINEL=redis://127.0.0.1:$sentinel->port";
+	$url = $old->tcpDsn(':' . rawurlencode(PASSWORD), '/0');
+	$variables = "MASTER=$url SENTINEL=redis://127.0.0.1:$sentinel->port";
 	$isOver = fn () => !preg_grep('/in_progress/', $sentinel->connect()->must('SENTINEL', 'MASTER', Watched::NAME));
 	for ($try = 0; $try < 5; $try++) {
 		$said = shell_exec("$variables sh -c " . escapeshellarg($commands) . ' 2>&1');
