@@ -1,17 +1,26 @@
 <?php
 
-/* While Redis fails, the releases of a list wait for it once, and still reach it. The argument names the deployment. */
+/*
+ * While Redis fails, a list of locks waits for it as often as one lock does, at a checkpoint and at its release. The
+ * argument names the deployment.
+ */
 
 declare(strict_types=1);
 
 use RedisLock\Client;
 use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Retry\Patience;
+use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\Common\Retry\Release;
 use RedisLock\Common\Retry\Retry;
 use RedisLock\FailureException;
+use RedisLock\Pdo\FenceGuard;
+use RedisLock\Pdo\Schema;
+use RedisLock\Pdo\Table\Claim;
+use RedisLock\Pdo\Writes\SuccessorCheck;
 
 require __DIR__ . '/work.inc';
+require __DIR__ . '/counting_client.inc';
 
 /**
  * Runs the work under a list of locks. The lock objects outlive it, so that no destructor can stand in for a release.
@@ -80,8 +89,41 @@ function check_hang(string $dsn, array $servers): void
 	wait_until(static fn () => $held(['a:1', 'a:2']) === [], 'the earlier locks are free', every: 0.05);
 }
 
+/** All locks of a list expire while Redis hangs. After that, a rival that only Redis knows takes the last one. */
+function check_checkpoints(RedisServer $server): void
+{
+	$sessions = 0;
+	$client = new Client($server->dsn(), 'test:', timeout: 1.0);
+	$counting = new CountingClient($client);
+	Schema::create($table = new PDO('sqlite::memory:'));
+	$connect = static function () use ($table, &$sessions): array {
+		$sessions++;
+		return [$table, FenceGuard::DEFAULT_TABLE];
+	};
+	$list = [];
+	$check = null;
+	foreach (range(1, 20) as $id) {
+		$lock = $client->lock("lost:$id", 1.0);
+		$claim = new Claim("lost:$id", acquire_briefly($lock));
+		$check = $check?->withClaim($claim) ?? new SuccessorCheck($claim, ['main'], $connect);
+		$list[] = $one = new Reacquisition($lock, $counting, "lost:$id", 600.0, static fn () => null);
+		$one->relyOn($check);
+	}
+	$server->signal('STOP');
+	wait_until(static fn () => !$lock->isHeld(), 'the last lock has expired');
+	$checkpoint = static fn () => array_map(static fn (Reacquisition $one) => $one->mayGoOn(), $list);
+	same(array_fill(0, 20, true), $checkpoint(), 'the work goes on without its locks');
+	same(1, $sessions, 'the locks share one session for the fence table');
+	// On a busy machine, the checkpoint may take so long between two locks that it asks again.
+	between(1, 9, $counting->inspections, 'most locks leave Redis alone');
+	$server->signal('CONT');
+	(new Client($server->dsn(), 'test:', timeout: 30.0))->lock('lost:20')->synchronized(static fn () => null, 30.0);
+	wait_until(static fn () => !$checkpoint()[19], 'a checkpoint asks Redis for the last lock too', every: 0.05);
+}
+
 if ($argv[1] === 'one_server') {
 	$server = RedisServer::start();
+	check_checkpoints($server);
 	check_hang($server->dsn(), [$server]);
 	$seen = run_list(new Client($server->dsn(), timeout: 30.0), ['a', 'b', 'c'], $server->kill(...));
 	same([3, 1], [$seen['failed'], $seen['retried']], 'in an outage, each release is tried, and only one is retried');

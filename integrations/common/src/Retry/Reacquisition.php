@@ -27,29 +27,15 @@ use SensitiveParameterValue;
  */
 final class Reacquisition
 {
-	/** After a failure, the work runs this many times as long as the failure took, before we ask Redis again. */
-	private const PAUSE_FACTOR = 10;
-
-	private const LONGEST_PAUSE_SECONDS = 5.0;
-
-	/** Checkpoints that follow each other so closely leave a rival hardly any time. */
-	private const BURST_SECONDS = 0.02;
-
-	/** Until failures have taken this long in all, only the checkpoints of a burst pause. */
-	private const PATIENCE_SECONDS = 10.0;
-
 	private readonly int $process;
 
-	/** In seconds of the monotonic clock, as the next three. */
+	/** In seconds of the monotonic clock, as the next. */
 	private readonly float $firstAcquiredAt;
 
 	private float $lastAcquiredAt;
 
-	private float $pausedUntil = 0.0;
-
-	private float $lastCheckpointAt = 0.0;
-
-	private float $secondsInFailures = 0.0;
+	/** Null until the lock is lost, and after end(). */
+	private ?Pause $pause = null;
 
 	/** The owner token of the last acquisition, which the lock object hides once its lease has ended. */
 	private SensitiveParameterValue $token;
@@ -111,6 +97,7 @@ final class Reacquisition
 	{
 		$this->isEnded = true;
 		$this->table = null;
+		$this->pause = null;
 	}
 
 	/** Returns the argument for release() with which a minimum hold time still counts from the first acquisition. */
@@ -134,40 +121,46 @@ final class Reacquisition
 		if ($this->isEnded || $this->lock->wasInterrupted() || $this->process !== Host::processId()) {
 			return false;
 		}
+		$pause = $this->pause ??= Pause::of($this->client);
 		try {
 			$this->isAsking = true;
-			return $this->decide($needsLock);
+			return $this->decide($needsLock, $pause);
 		} finally {
 			$this->isAsking = false;
-			$this->lastCheckpointAt = self::now();
+			$pause->lastCheckpointAt = self::now();
 		}
 	}
 
 	/** Whether the work has had a rival, even if it has noticed no loss. It does not acquire the lock. */
 	public function findsRival(): bool
 	{
+		$pause = $this->pause ??= Pause::of($this->client);
+		$start = self::now();
+		$isHeld = false;
 		try {
-			$state = $this->client->inspect($this->name, details: true);
-			if ($this->showsRival($state)) {
-				return true;
+			if (!$pause->isOn($start)) {
+				$state = $this->client->inspect($this->name, details: true);
+				if ($this->showsRival($state)) {
+					return true;
+				}
+				$isHeld = $state['token'] === $this->token->getValue();
 			}
-			$isHeld = $state['token'] === $this->token->getValue();
 		} catch (FailureException) {
-			$isHeld = false;
+			$pause->afterFailure($start, self::now());
 		}
 		return !$isHeld && ($this->isEnded || $this->table?->findsSuccessor(mayConnect: true));
 	}
 
-	private function decide(bool $needsLock): bool
+	private function decide(bool $needsLock, Pause $pause): bool
 	{
 		$start = self::now();
-		if (!$this->isPaused($start)) {
+		if (!$pause->isOn($start)) {
 			try {
-				return $this->askRedis() && (!$needsLock || (!$this->isOverdue() && $this->lock->isHeld()));
+				$mayGoOn = $this->askRedis();
+				$pause->afterReply();
+				return $mayGoOn && (!$needsLock || (!$this->isOverdue() && $this->lock->isHeld()));
 			} catch (FailureException | LostException) {
-				$now = self::now();
-				$this->secondsInFailures += $now - $start;
-				$this->pausedUntil = $now + min(self::PAUSE_FACTOR * ($now - $start), self::LONGEST_PAUSE_SECONDS);
+				$pause->afterFailure($start, self::now());
 			} catch (RedisLockError) {
 				// A signal handler has reached this checkpoint during another call of the lock object.
 			}
@@ -176,13 +169,6 @@ final class Reacquisition
 			$this->end();
 		}
 		return !$needsLock && ($this->table !== null || $this->isFencedElsewhere?->__invoke());
-	}
-
-	/** A stalled Redis must not cost each query a timeout, but one that has recovered may know of a rival. */
-	private function isPaused(float $now): bool
-	{
-		$isBurst = $now - $this->lastCheckpointAt < self::BURST_SECONDS;
-		return $now < $this->pausedUntil && ($isBurst || $this->secondsInFailures > self::PATIENCE_SECONDS);
 	}
 
 	/** @return bool false: there is a rival */
@@ -279,7 +265,8 @@ final class Reacquisition
 		}
 	}
 
-	private function isOverdue(): bool
+	/** Whether the work has outlasted renewFor. */
+	public function isOverdue(): bool
 	{
 		return self::now() >= $this->firstAcquiredAt + $this->renewFor;
 	}

@@ -26,13 +26,14 @@ final class Release
 	private static bool $hangs = false;
 
 	/**
+	 * @param Retry|null $retry null: try only once
 	 * @param float $heldFor seconds since the lock was acquired
 	 * @return bool false if the lock was lost. True also if the release was sent to a Redis that hangs
 	 * @throws FailureException if Redis keeps failing
 	 */
 	public static function run(
 		GuardedMutex $lock,
-		Retry $retry,
+		?Retry $retry,
 		float $heldFor,
 		float $minHold = 0.0,
 		bool $confirm = true,
@@ -41,10 +42,10 @@ final class Release
 		// A lock that was acquired after the failure belongs to other work, and shows that Redis has recovered.
 		$followsFailure = self::now() - self::$failedAt < min(self::SERIES, $heldFor);
 		try {
-			if (!$followsFailure) {
+			if (!$followsFailure && $retry !== null) {
 				return $retry->release($release, $lock->isHeld(), $lock->isHeld(...));
 			}
-			if (self::$hangs && Internal::abandon($lock, $minHold)) {
+			if ($followsFailure && self::$hangs && Internal::abandon($lock, $minHold)) {
 				self::$failedAt = self::now();
 				return true;
 			}
@@ -60,6 +61,12 @@ final class Release
 	{
 		self::$failedAt = self::now();
 		self::$hangs = $failure->timedOut;
+	}
+
+	/** Whether a release has just found Redis silent. An optional call after the work should then be left out. */
+	public static function findsRedisSilent(): bool
+	{
+		return self::$hangs && self::now() - self::$failedAt < self::SERIES;
 	}
 
 	private static function now(): float

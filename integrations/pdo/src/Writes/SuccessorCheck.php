@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Pdo\Writes;
 
+use ArrayObject;
 use Closure;
 use Exception;
 use PDO;
@@ -24,8 +25,8 @@ use RedisLock\Pdo\Table\LockRow;
  */
 final class SuccessorCheck
 {
-	/** @var array<string, array{PDO, string}|null> the sessions that it has opened, by connection; null: unusable */
-	private array $sessions = [];
+	/** @var ArrayObject<string, array{PDO, string}|false> the sessions that it has opened, by connection; false: unusable */
+	private readonly ArrayObject $sessions;
 
 	/**
 	 * @param list<string> $connections those that the job fences
@@ -34,10 +35,19 @@ final class SuccessorCheck
 	 *        locked it
 	 */
 	public function __construct(
-		private readonly Claim $claim,
+		private Claim $claim,
 		private readonly array $connections,
 		private readonly Closure $connect,
 	) {
+		$this->sessions = new ArrayObject();
+	}
+
+	/** Returns the check for another lock of the same list. The two share their sessions, because a server has few. */
+	public function withClaim(Claim $claim): self
+	{
+		$check = clone $this;
+		$check->claim = $claim;
+		return $check;
 	}
 
 	/** @param bool $mayConnect whether to open a session where the job has no idle one that has claimed */
@@ -75,11 +85,11 @@ final class SuccessorCheck
 	private function askOwnSession(string $name): int
 	{
 		try {
-			if (!array_key_exists($name, $this->sessions)) {
-				$this->sessions[$name] = null;
+			if (!isset($this->sessions[$name])) {
+				$this->sessions[$name] = false;
 				$this->sessions[$name] = ($this->connect)($name);
 			}
-			return $this->sessions[$name] === null ? 0 : $this->largestWithoutWaiting(...$this->sessions[$name]);
+			return $this->sessions[$name] === false ? 0 : $this->largestWithoutWaiting(...$this->sessions[$name]);
 		} catch (Exception) {
 			// Each framework has its own exceptions for a connection that it cannot open.
 			return 0;

@@ -1,0 +1,68 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Common\Retry;
+
+use RedisLock\LockProvider;
+use WeakMap;
+use WeakReference;
+
+/**
+ * Says when the checkpoints of lost locks leave a failing Redis alone. A stalled Redis must not cost each query a
+ * timeout, but one that has recovered may know of a rival.
+ *
+ * All lost locks of a client share one pause, so that a list waits no longer for Redis than one lock does.
+ *
+ * @internal
+ */
+final class Pause
+{
+	/** After a failure, the work runs this many times as long as the failure took, before we ask Redis again. */
+	private const FACTOR = 10;
+
+	private const LONGEST_SECONDS = 5.0;
+
+	/** Checkpoints that follow each other so closely leave a rival hardly any time. */
+	private const BURST_SECONDS = 0.02;
+
+	/** Until failures have taken this long in all, only the checkpoints of a burst pause. */
+	private const PATIENCE_SECONDS = 10.0;
+
+	/** @var WeakMap<LockProvider, WeakReference<self>>|null a pause ends when no work refers to it any more */
+	private static ?WeakMap $all = null;
+
+	/** In seconds of the monotonic clock, as all times here. */
+	public float $lastCheckpointAt = 0.0;
+
+	private float $until = 0.0;
+
+	private float $secondsInFailures = 0.0;
+
+	public static function of(LockProvider $client): self
+	{
+		self::$all ??= new WeakMap();
+		$pause = (self::$all[$client] ?? null)?->get() ?? new self();
+		self::$all[$client] = WeakReference::create($pause);
+		return $pause;
+	}
+
+	public function isOn(float $now): bool
+	{
+		$isBurst = $now - $this->lastCheckpointAt < self::BURST_SECONDS;
+		return $now < $this->until && ($isBurst || $this->secondsInFailures > self::PATIENCE_SECONDS);
+	}
+
+	public function afterFailure(float $start, float $now): void
+	{
+		$this->secondsInFailures += $now - $start;
+		$this->until = $now + min(self::FACTOR * ($now - $start), self::LONGEST_SECONDS);
+		$this->lastCheckpointAt = $now;
+	}
+
+	/** Lets the other locks of the same checkpoint ask Redis too. */
+	public function afterReply(): void
+	{
+		$this->until = 0.0;
+	}
+}
