@@ -6,9 +6,11 @@ namespace RedisLock\Laravel\Cache;
 use Illuminate\Events\CallQueuedListener;
 use LogicException;
 use RedisLock\Common\Retry\Cause;
+use RedisLock\Common\Retry\Release;
 use RedisLock\Common\Retry\Retry;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
+use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Config\Extension;
 use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Running\RunningLock;
@@ -70,13 +72,13 @@ final class Fences
 	 *
 	 * @param float $lease in seconds, as the job took it
 	 * @param float $worked the seconds for which the job has run under the lock
-	 * @param bool $told the job has failed because it lost the lock
+	 * @param bool $told a loss needs no report, because the job has failed for it, or had ended before it
 	 * @param float $minHold as for GuardedMutex::release()
 	 * @param Retry|null $retry null: do not wait for a stalled Redis
 	 * @param 'job'|'callback' $work what the reports call the code that held the lock
 	 */
 	public static function giveBack(
-		Mutex|LocalFence $lock,
+		GuardedMutex|LocalFence $lock,
 		string $name,
 		float $lease = 0,
 		float $worked = 0,
@@ -93,8 +95,9 @@ final class Fences
 			if ($lock instanceof LocalFence && $worked < $lease) {
 				$reason = 'it was released by force, or a test has let it expire';
 			}
-			$release = static fn (): bool => $minHold > 0 ? $lock->release(minHold: $minHold) : $lock->release();
-			$released = $retry === null ? $release() : $retry->release($release, $inTime, $lock->isHeld(...));
+			$released = $lock instanceof LocalFence
+				? $lock->release(minHold: $minHold)
+				: Release::run($lock, $retry, $worked, $minHold);
 			if (!$released && $lock instanceof LocalFence && !$lock->store instanceof ArrayStore) {
 				report(
 					Printable::text("The lock \"$name\" was lost before the $work was done: this cache store, ")
@@ -102,11 +105,11 @@ final class Fences
 				);
 			} elseif (!$released && !$told) {
 				report(new LostException(Printable::text("The lock \"$name\" was lost before the $work was done: " . ($inTime
-					? 'its lease had not expired, so it was released by force or Redis lost it '
+					? 'its TTL had not ended, so it was released by force or Redis lost it '
 						. '(run "redislock doctor" to check the server)'
 					: lcfirst($reason ?? self::whyExpired($worked, $lease, $work)))
 					. '. Another ' . ($work === 'job' ? 'job' : 'holder') . ' may have run at the same time. '
-					. 'Only database writes that check the fencing token are safe')));
+					. 'Fenced writes are safe, but other writes, mail and HTTP calls are not')));
 			}
 		} catch (Throwable $problem) {
 			// Whether the job has failed is not a matter of its lock. The lease will end.
@@ -202,7 +205,7 @@ final class Fences
 		foreach (RunningLock::all() as $running) {
 			// Not one that the job is still waiting for.
 			if ($running->lock->isHeld()) {
-				self::giveBack($running->lock, $running->name);
+				self::giveBack($running->lock, $running->name, worked: hrtime(true) / 1e9 - $running->acquiredAt);
 			}
 		}
 	}

@@ -3,7 +3,6 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Jobs;
 
-use Closure;
 use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Queue\Jobs\SyncJob;
 use Illuminate\Support\Facades\Log;
@@ -11,6 +10,7 @@ use RedisLock\Common\Support\Holder;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Events\FencedJobSkipped;
+use RedisLock\Laravel\Locking\Acquisition;
 use RedisLock\Laravel\Locking\Terms;
 use RedisLock\Laravel\Queue\Caller;
 use RedisLock\Laravel\Queue\JobLabel;
@@ -22,13 +22,14 @@ use RedisLock\Laravel\Requeueing\Contention;
 use RedisLock\Laravel\Requeueing\Parking;
 use RedisLock\Laravel\Requeueing\Redelivery;
 use RedisLock\Laravel\Requeueing\Requeue;
+use RedisLock\Laravel\Requeueing\WakeUps;
 use RedisLock\Laravel\Support\Rescue;
 
 /**
  * Decides whether a delivered job runs now. One that does not is parked, requeued, dropped or failed.
  *
  * Delivery asks in this order, and the job runs if it passes all three:
- * 1. Does it get the lock? acquire(), or else settleWithoutLock().
+ * 1. Does it get all its locks? acquire(), or else settleWithoutLock().
  * 2. Is its work still to do? settleIfDone().
  * 3. Are its models current? Or else settleWithoutReload().
  *
@@ -43,7 +44,14 @@ final class Admission
 	/** Another holder came between the job's models and its lock. */
 	public bool $hasWaited = false;
 
-	private readonly ?Parking $parking;
+	/** The lock that the job has asked for last. If the job is turned away, it is the busy one. */
+	private string $lock;
+
+	/** @var array<Parking> by the name of the lock */
+	private array $parkings = [];
+
+	/** Null unless the job can be parked. */
+	private readonly ?WakeUps $wakeUps;
 
 	private readonly ?Redelivery $redelivery;
 
@@ -56,9 +64,8 @@ final class Admission
 		private readonly Caller $caller,
 	) {
 		$parks = $store !== null && $contention !== null && Contention::knows($contention->job) && $terms->parks();
-		$this->parking = $parks
-			? new Parking($contention, $caller, $store, $terms->name, min($terms->delays()[1], 86400))
-			: null;
+		$this->wakeUps = $parks ? new WakeUps($contention) : null;
+		$this->lock = $terms->names[0];
 		$this->redelivery = $store !== null && $terms->dropsIfHeld ? Redelivery::of($job->job ?? null, $store) : null;
 	}
 
@@ -74,25 +81,37 @@ final class Admission
 		return Contention::byDefault($queued, $payload);
 	}
 
-	/** @param Closure(float): ?int $acquire waits that many seconds for the lock */
-	public function acquire(Closure $acquire, float $wait): bool
+	/** @param bool $mayWaitInLine false if the job only tries this lock, because it holds others of its list */
+	public function acquire(Acquisition $lock, float $wait, bool $mayWaitInLine): bool
 	{
+		$this->lock = $lock->name;
+		$parking = $this->parking($lock->name);
 		$fence = null;
-		if ($wait > 0 && $this->mayHaveQueuedModels()) {
+		if ($wait > 0 && !$this->hasWaited && $this->mayHaveQueuedModels()) {
 			// Only a first try without a wait tells whether another holder came in between.
-			$fence = $acquire(0.0);
+			$fence = $lock->acquire(0.0);
 			$this->hasWaited = $fence === null;
 		}
-		$fence ??= $this->parking === null ? $acquire($wait) : $this->parking->acquire($acquire, $wait);
-		if ($fence !== null) {
-			$this->parking?->acquired();
+		$fence ??= $parking !== null && $mayWaitInLine ? $parking->acquire($lock->acquire(...), $wait) : $lock->acquire($wait);
+		if ($fence === null) {
+			$this->hasWaited = true;
+		} elseif ($parking !== null) {
+			$parking->acquired();
+			$this->wakeUps?->add($parking->jobs);
 		}
 		return $fence !== null;
 	}
 
+	/** Call it when the job holds none of its locks any more. */
 	public function settleWithoutLock(): void
 	{
-		$name = $this->terms->limit === null ? $this->terms->name : "{$this->terms->name}:semaphore";
+		if ($this->contention?->refunds > 0) {
+			// The job may have been woken for a lock that it has not asked for, so it passes that turn on.
+			foreach ($this->wakeUps === null ? [] : array_diff($this->terms->names, [$this->lock]) as $other) {
+				$this->wakeUps->add($this->parking($other)->jobs);
+			}
+		}
+		$name = $this->terms->limit === null ? $this->lock : "$this->lock:semaphore";
 		$holder = $this->store === null ? null : Holder::find($this->store->client(), $name);
 		$outcome = 'failed';
 		try {
@@ -163,7 +182,7 @@ final class Admission
 	private function announce(string $outcome, ?Holder $holder): void
 	{
 		$job = $this->job;
-		$lock = $this->terms->name;
+		$lock = $this->lock;
 		if ($this->store !== null) {
 			$context = ['job' => JobLabel::of($job), 'lock' => $lock, 'holder' => (string) ($holder ?? 'unknown')];
 			$context = Printable::context($context + ['outcome' => $outcome]);
@@ -180,6 +199,16 @@ final class Admission
 
 	private function requeue(): Requeue
 	{
-		return new Requeue($this->job, $this->terms, $this->parking, $this->caller);
+		return new Requeue($this->job, $this->terms, $this->lock, $this->parking($this->lock), $this->caller);
+	}
+
+	/** Call it before the job runs, because the job may switch the store to another tenant. */
+	private function parking(string $name): ?Parking
+	{
+		if ($this->wakeUps === null) {
+			return null;
+		}
+		$longestDelay = min($this->terms->delays()[1], 86400);
+		return $this->parkings[$name] ??= new Parking($this->contention, $this->caller, $this->store, $name, $longestDelay);
 	}
 }

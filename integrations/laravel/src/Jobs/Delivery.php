@@ -12,6 +12,7 @@ use Illuminate\Support\Facades\Config;
 use Illuminate\Support\Facades\Log;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Checkpoint\WorkerProcess;
+use RedisLock\Laravel\Locking\Acquisition;
 use RedisLock\Laravel\Locking\FollowUps;
 use RedisLock\Laravel\Locking\LockedRun;
 use RedisLock\Laravel\Locking\Terms;
@@ -36,6 +37,9 @@ use RedisLock\Pdo\CannotFenceException;
  */
 final class Delivery
 {
+	/** How often a job asks for the locks of its list before it is parked, because other jobs need its worker. */
+	private const MAX_ROUNDS = 5;
+
 	/** @var array<string, true> the jobs that this process has warned of */
 	private static array $warned = [];
 
@@ -66,25 +70,42 @@ final class Delivery
 		$contention = Admission::contentionOf($this->queued, $this->terms, $payload);
 		JobRun::recordWorker($this->caller);
 		$run = $this->prepare($entry, $payload);
-		$hold = 0.0;
-		try {
-			$admission = new Admission($this->job, $this->terms, $contention, $run->store, $this->caller);
-			if (!$this->acquire($run, $admission, $entry) || $admission->settleIfDone() !== null) {
-				return null;
-			}
-			$result = $run->fence(fn (): mixed => $this->prepareJob($run, $admission) ?? $next($this->job));
-			if ($result instanceof MissingModel || $result instanceof UnreachableOrigin) {
-				$admission->settleWithoutReload($result);
-				return null;
-			}
-			if (!$this->hasGivenUp()) {
-				$hold = $run->wasStopped() ? 0.0 : $minHold();
-				$admission->recordSuccess();
-			}
-			return $result;
-		} finally {
-			$run->release($hold);
+		$admission = new Admission($this->job, $this->terms, $contention, $run->store, $this->caller);
+		$parksList = count($this->terms->names) > 1 && $this->terms->parks() && $entry !== null && !$entry instanceof SyncJob;
+		// An overdue job keeps each lock while it waits for the next, because its locks may never be free at once.
+		$inOrder = $parksList && $contention?->isOverdue($run->wait);
+		$acquire = function (Acquisition $lock, float $wait) use ($run, $admission, $entry, $inOrder): bool {
+			$isBlocked = $this->mayFollowCaller($run, $lock->name, $entry)
+				|| ($this->queued instanceof SyncJob && $run->isHeldByRoute($lock->name));
+			// Try even then, because the name may mean another lock in another store.
+			return $admission->acquire($lock, $isBlocked ? 0.0 : $wait, $inOrder || $run->held === []);
+		};
+		return $run->hold(
+			$acquire,
+			fn (): mixed => $this->runJob($run, $admission, $next, $minHold),
+			fn (string $busy) => $this->settleWithoutLock($run, $admission, $busy, $entry),
+			// A job that has chosen its wait, or that would be dropped or throw, asks for as long as run() does.
+			$parksList ? self::MAX_ROUNDS : PHP_INT_MAX,
+			$inOrder,
+		);
+	}
+
+	/** @param Closure(): float $minHold as for run() */
+	private function runJob(LockedRun $run, Admission $admission, Closure $next, Closure $minHold): mixed
+	{
+		if ($admission->settleIfDone() !== null) {
+			return null;
 		}
+		$result = $run->fence(fn (): mixed => $this->prepareJob($run, $admission) ?? $next($this->job));
+		if ($result instanceof MissingModel || $result instanceof UnreachableOrigin) {
+			$admission->settleWithoutReload($result);
+			return null;
+		}
+		if (!$this->hasGivenUp()) {
+			$run->minHold = $run->wasStopped() ? 0.0 : $minHold();
+			$admission->recordSuccess();
+		}
+		return $result;
 	}
 
 	/** Returns null if the job can start. The reload comes first, because its claim proves that the table is there. */
@@ -131,37 +152,33 @@ final class Delivery
 		return $limit;
 	}
 
-	/** @return bool false if the job does not run now, in which case it has been settled */
-	private function acquire(LockedRun $run, Admission $admission, ?Job $entry): bool
+	private function settleWithoutLock(LockedRun $run, Admission $admission, string $busy, ?Job $entry): void
 	{
-		$isSynchronous = $this->queued instanceof SyncJob;
-		$mayFollow = $entry instanceof SyncJob && $this->mayFollowCaller($run);
-		$isBlocked = $mayFollow || ($isSynchronous && $run->isHeldByRoute());
-		// Try even then, because the name may mean another lock in another store.
-		if ($admission->acquire($run->acquire(...), $isBlocked ? 0.0 : $run->wait)) {
-			return true;
-		}
-		if ($mayFollow) {
+		if ($this->mayFollowCaller($run, $busy, $entry)) {
 			FollowUps::add($entry);
-			return false;
+			return;
 		}
+		$isSynchronous = $this->queued instanceof SyncJob;
 		if ($isSynchronous) {
-			$run->refuseUnderRoute();
+			$run->refuseUnderRoute($busy);
 		}
 		// Spare a queued job, because it returns to its queue, and runs once the lock is free.
 		if ($isSynchronous || $this->queued === null) {
-			WorkReports::checkRefusal($this->work, $this->terms, $run->wait);
+			WorkReports::checkRefusal($this->work, $this->terms, $busy, $run->wait);
 		}
 		$admission->settleWithoutLock();
-		return false;
 	}
 
-	/** The caller of dispatchSync() may rely on the job's outcome, and dontRelease() may be meant to end a recursion. */
-	private function mayFollowCaller(LockedRun $run): bool
+	/**
+	 * The caller of dispatchSync() may rely on the job's outcome, and dontRelease() may be meant to end a recursion.
+	 *
+	 * @phpstan-assert-if-true =SyncJob $entry
+	 */
+	private function mayFollowCaller(LockedRun $run, string $name, ?Job $entry): bool
 	{
-		return FollowUps::applyTo($this->terms)
+		return $entry instanceof SyncJob && FollowUps::applyTo($name, $this->terms)
 			&& ($this->job->connection ?? null) !== 'sync' && !SkippedMiddleware::isStandIn($this->queued)
-			&& (!$this->terms->dropsIfHeld || $run->isHeldByRoute());
+			&& (!$this->terms->dropsIfHeld || $run->isHeldByRoute($name));
 	}
 
 	private function hasGivenUp(): bool

@@ -18,14 +18,15 @@ use Throwable;
  */
 final class Busy
 {
-	public static function ofSynchronousJob(Terms $terms): Exception
+	public static function ofSynchronousJob(string $name, Terms $terms): Exception
 	{
-		return self::exception($terms, 'This job is running synchronously, so it cannot be released back onto a queue');
+		$outcome = 'This job is running synchronously, so it cannot be released back onto a queue';
+		return self::exception($name, $terms, $outcome);
 	}
 
-	public static function ofCallback(Terms $terms): Exception
+	public static function ofCallback(string $name, Terms $terms): Exception
 	{
-		return self::exception($terms, self::outcomeOfCallback());
+		return self::exception($name, $terms, self::outcomeOfCallback());
 	}
 
 	/** Whether the exception stands for a held lock. Without the extension, only a callback's message tells. */
@@ -43,17 +44,18 @@ final class Busy
 			: 'The callback has not run, and NotAcquiredException only exists with the extension or redislock/polyfill';
 	}
 
-	private static function exception(Terms $terms, string $outcome): Exception
+	private static function exception(string $name, Terms $terms, string $outcome): Exception
 	{
 		// Tests and local development may have neither the extension nor the polyfill.
 		$class = class_exists(NotAcquiredException::class) ? NotAcquiredException::class : RuntimeException::class;
-		$isOurs = $terms->limit === null && app(LiveLocks::class)->holds($terms->name);
+		$isOurs = $terms->limit === null && app(LiveLocks::class)->holds($name);
 		return new $class(sprintf(
-			'The lock "%s" is held by %s. %s. Catch this exception, or use waitFor() to wait for a holder in another '
+			'The lock "%s" is held by %s. %s. Catch this exception, or use waitFor() to wait %sfor a holder in another '
 				. 'process.%s',
-			Printable::text($terms->name),
-			$terms->limit === null ? app(LiveLocks::class)->holder($terms->name) : 'as many owners as atMost() allows',
+			Printable::text($name),
+			$terms->limit === null ? app(LiveLocks::class)->holder($name) : 'as many owners as atMost() allows',
 			$outcome,
+			$terms->wait > 0 ? 'longer ' : '',
 			$isOurs ? ' Locks are not re-entrant, so waiting cannot help if the caller is the holder.' : '',
 		));
 	}

@@ -8,7 +8,6 @@ use Closure;
 use Illuminate\Database\Connection;
 use LogicException;
 use PDOException;
-use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Support\Callbacks;
 use RedisLock\Common\Support\Printable;
 use RedisLock\FailureException;
@@ -45,20 +44,29 @@ final class Callback
 	/** @param Closure(): float $minHold asked after the callback, which may call holdAtLeast() while it runs */
 	public function run(Terms $terms, Closure $minHold): mixed
 	{
-		return $this->lock($terms, self::begin($terms), $minHold, $this(...));
-	}
-
-	/**
-	 * @param non-empty-list<string> $names
-	 * @param Closure(string, float): Terms $termsOf returns the terms for one name, with that wait
-	 * @param Closure(): float $minHold as for run()
-	 */
-	public function runWithList(array $names, float $wait, Closure $termsOf, Closure $minHold): mixed
-	{
-		$caller = self::begin($termsOf($names[0], $wait));
-		$lock = fn (string $name, float $wait, Closure $next, bool $isLast): mixed =>
-			$this->lock($termsOf($name, $wait), $caller, $minHold, $next, $isLast);
-		return (new AllLocks($names, $lock, Busy::is(...)))->run($wait, $this(...));
+		self::refuseOpenTransaction($terms->fencedConnections());
+		$caller = new Caller();
+		JobRun::recordWorker($caller);
+		$work = Work::ofCallback($this->label, $this->isRoute);
+		$limit = TimeLimit::ofCallback(app(WorkerTimeout::class));
+		$run = new LockedRun($work, $terms, $caller, $limit, JobLabel::ofCallback($this->label));
+		$acquire = static fn (Acquisition $lock, float $wait): bool =>
+			$lock->acquire($run->isHeldByRoute($lock->name) ? 0.0 : $wait) !== null;
+		$refuse = static function (string $name) use ($run, $work, $terms): never {
+			$run->refuseUnderRoute($name);
+			WorkReports::checkRefusal($work, $terms, $name, $run->wait);
+			throw Busy::ofCallback($name, $terms);
+		};
+		$call = function () use ($run, $terms, $minHold): mixed {
+			try {
+				$result = $this->fence($run, $terms);
+			} catch (Throwable $problem) {
+				throw self::exceptionForCaller($problem, $run);
+			}
+			$run->minHold = $minHold();
+			return $result;
+		};
+		return $run->hold($acquire, $call, $refuse);
 	}
 
 	public function __invoke(): mixed
@@ -68,55 +76,19 @@ final class Callback
 		return $result;
 	}
 
-	private static function begin(Terms $terms): Caller
-	{
-		self::refuseOpenTransaction($terms->fencedConnections());
-		$caller = new Caller();
-		JobRun::recordWorker($caller);
-		return $caller;
-	}
-
-	/** @param bool $isLast false if $next only takes the further locks of a list */
-	private function lock(Terms $terms, Caller $caller, Closure $minHold, Closure $next, bool $isLast = true): mixed
-	{
-		$work = Work::ofCallback($this->label, $this->isRoute);
-		$limit = TimeLimit::ofCallback(app(WorkerTimeout::class));
-		$run = new LockedRun($work, $terms, $caller, $limit, JobLabel::ofCallback($this->label));
-		$hold = 0.0;
-		try {
-			self::acquire($run, $work, $terms);
-			$result = $isLast ? $this->fence($run, $terms, $next) : $run->fence($next);
-			$hold = $minHold();
-			return $result;
-		} catch (Throwable $problem) {
-			throw self::exceptionForCaller($problem, $run, $terms->name);
-		} finally {
-			$run->release($hold);
-		}
-	}
-
-	private static function acquire(LockedRun $run, Work $work, Terms $terms): void
-	{
-		if ($run->acquire($run->isHeldByRoute() ? 0.0 : $run->wait) !== null) {
-			return;
-		}
-		$run->refuseUnderRoute();
-		WorkReports::checkRefusal($work, $terms, $run->wait);
-		throw Busy::ofCallback($terms);
-	}
-
-	private function fence(LockedRun $run, Terms $terms, Closure $work): mixed
+	private function fence(LockedRun $run, Terms $terms): mixed
 	{
 		try {
-			return $run->fence(static function () use ($run, $terms, $work): mixed {
+			return $run->fence(function () use ($run, $terms): mixed {
 				// A callback that asks for fenced writes has no retry, and would pay for the check in each request.
 				if ($terms->fencesByDefault()) {
 					$run->requireTable();
 				}
-				return $work();
+				return $this();
 			});
 		} catch (NotAcquiredException | FailureException $problem) {
-			Callbacks::warnOfInnerLock($this->label, $run->running->claim, $problem, Reporter::warn(...));
+			$claim = $run->held[count($run->held) - 1]->running->claim;
+			Callbacks::warnOfInnerLock($this->label, $claim, $problem, Reporter::warn(...));
 			throw $problem;
 		}
 	}
@@ -141,15 +113,21 @@ final class Callback
 	}
 
 	/** Returns a LostException if a loss has caused the problem, and otherwise the problem itself. */
-	private static function exceptionForCaller(Throwable $problem, LockedRun $run, string $lock): Throwable
+	private static function exceptionForCaller(Throwable $problem, LockedRun $run): Throwable
 	{
 		$loss = Callbacks::findLoss($problem);
-		// The database may report a loss as an error of its own, such as a conflict with the next holder's write.
-		if ($loss === null && ($run->wasStopped() || (self::isFromDatabase($problem) && $run->findsRival()))) {
-			$message = Printable::text("The lock \"$lock\" was lost while the callback ran");
-			return new LostException($message, 0, $problem);
+		if ($loss !== null) {
+			return $loss;
 		}
-		return $loss ?? $problem;
+		// The database may report a loss as an error of its own, such as a conflict with the next holder's write.
+		$isFromDatabase = self::isFromDatabase($problem);
+		foreach ($run->held as $lock) {
+			if ($lock->wasStopped() || ($isFromDatabase && $lock->findsRival())) {
+				$message = Printable::text("The lock \"$lock->name\" was lost while the callback ran");
+				return new LostException($message, 0, $problem);
+			}
+		}
+		return $problem;
 	}
 
 	/** Whether the application has begun a transaction. Laravel's manager knows those that only surround a test. */

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Locking;
 
 use RedisLock\FailureException;
+use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Running\LocalLock;
 use RedisLock\Laravel\Running\RunningLock;
@@ -24,8 +25,13 @@ final class Confirmation
 
 	private float $pausedUntil = 0.0;
 
-	public function __construct(private readonly RunningLock $running)
+	/** @param list<RunningLock> $locks all those of the work, which share the pause */
+	public static function begin(array $locks): void
 	{
+		$confirmation = new self();
+		foreach ($locks as $running) {
+			$running->confirm = static fn (): bool => $confirmation->mayGoOn($running);
+		}
 	}
 
 	/**
@@ -33,18 +39,17 @@ final class Confirmation
 	 *
 	 * @return bool whether the work may go on
 	 */
-	public function mayGoOn(): bool
+	private function mayGoOn(RunningLock $running): bool
 	{
-		if ($this->isHeld() || $this->running->reacquisition?->mayGoOn()) {
+		if ($this->isHeld($running->lock) || $running->reacquisition?->mayGoOn()) {
 			return true;
 		}
 		Checkpoints::reach();
 		return false;
 	}
 
-	private function isHeld(): bool
+	private function isHeld(GuardedMutex|LocalLock $lock): bool
 	{
-		$lock = $this->running->lock;
 		if ($lock instanceof LocalLock || hrtime(true) / 1e9 < $this->pausedUntil) {
 			return $lock->isHeld();
 		}

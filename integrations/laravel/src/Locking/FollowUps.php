@@ -24,9 +24,9 @@ final class FollowUps
 	private static bool $isRunning = false;
 
 	/** Only in a test does "sync" stand in for a real queue. Elsewhere, the caller may rely on the job's outcome. */
-	public static function applyTo(Terms $terms): bool
+	public static function applyTo(string $name, Terms $terms): bool
 	{
-		$isSame = static fn (RunningLock $one): bool => $one->name === $terms->name && $one->limit === $terms->limit;
+		$isSame = static fn (RunningLock $one): bool => $one->name === $name && $one->limit === $terms->limit;
 		return array_filter(self::held(), $isSame) !== [] && Environment::isTest();
 	}
 

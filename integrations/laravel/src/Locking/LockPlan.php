@@ -6,6 +6,7 @@ namespace RedisLock\Laravel\Locking;
 use Illuminate\Cache\ArrayStore;
 use Illuminate\Cache\DatabaseStore;
 use Illuminate\Cache\FileStore;
+use Illuminate\Contracts\Cache\Store as CacheStore;
 use InvalidArgumentException;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Report;
@@ -20,7 +21,7 @@ use RedisLock\Laravel\Support\Reporter;
 use ValueError;
 
 /**
- * Creates a lock whose lease and renewal fit the time limit of its work.
+ * Creates locks whose lease and renewal fit the time limit of their work.
  *
  * @internal
  */
@@ -28,6 +29,16 @@ final class LockPlan
 {
 	/** In seconds. */
 	public readonly float $lease;
+
+	/** Null if the locks are not in Redis. */
+	public readonly ?Store $store;
+
+	private readonly LockStores $stores;
+
+	private readonly CacheStore $cache;
+
+	/** The store, if it only serves local development. */
+	private readonly ArrayStore|FileStore|DatabaseStore|null $local;
 
 	private readonly bool $renews;
 
@@ -46,29 +57,32 @@ final class LockPlan
 			(float) Settings::seconds('fenced.lease', $settings),
 			$this->renews ? 0 : $limit->wholeRun(),
 		));
+		$this->stores = new LockStores(app());
+		try {
+			$this->cache = $this->stores->find($terms->store);
+		} catch (ValueError $problem) {
+			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);
+		}
+		$this->local = $this->stores->local($this->cache);
+		$this->store = $this->local === null && $this->cache instanceof Store ? $this->cache : null;
 	}
 
-	/** @return array{GuardedMutex|LocalFence, Store|null} null: the lock is not in Redis */
-	public function lockAndStore(LockStores $stores, string $label): array
+	public function lock(string $name, string $label): GuardedMutex|LocalFence
 	{
 		$terms = $this->terms;
-		$name = $terms->name;
-		$lease = $this->lease;
 		$renewFor = $this->renews ? min(Extension::MAX_TTL, $this->renewal()) : 0.0;
 		try {
-			$cache = $stores->find($terms->store);
-			$local = $stores->local($cache);
-			if ($local !== null) {
-				return [$this->localLock($local), null];
+			if ($this->local !== null) {
+				return $this->localLock($this->local, $name);
 			}
-			$lock = $stores->fenced($cache, $terms->store, $name, $lease, $renewFor, $terms->limit, $label);
+			$lock = $this->stores->fenced($this->cache, $terms->store, $name, $this->lease, $renewFor, $terms->limit, $label);
 		} catch (ValueError $problem) {
 			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);
 		}
 		if ($this->limit->isGuessed && !Environment::isDevelopment()) {
 			Reporter::log(WorkReports::unenforcedTimeout($this->work->name()));
 		}
-		return [$lock, $cache instanceof Store ? $cache : null];
+		return $lock;
 	}
 
 	/** Seconds between two refreshes of a rotating password; INF: there is none. */
@@ -86,7 +100,7 @@ final class LockPlan
 		);
 	}
 
-	private function localLock(ArrayStore|FileStore|DatabaseStore $store): LocalFence
+	private function localLock(ArrayStore|FileStore|DatabaseStore $store, string $name): LocalFence
 	{
 		$work = $this->work->kind;
 		Reporter::log(new Report(
@@ -100,6 +114,6 @@ final class LockPlan
 		$isEndless = $this->limit->isOpen && $work === 'job';
 		$least = $isEndless ? Settings::forever() : (float) Settings::seconds('fenced.lease');
 		$lease = max($least, $this->limit->wholeRun());
-		return new LocalFence($store, $this->terms->name, $this->terms->lease ?? $lease, $this->terms->limit);
+		return new LocalFence($store, $name, $this->terms->lease ?? $lease, $this->terms->limit);
 	}
 }

@@ -7,12 +7,10 @@ namespace RedisLock\Laravel\Locking;
 use Closure;
 use Illuminate\Support\Facades\Config;
 use LogicException;
-use RedisLock\Common\Retry\Reacquisition;
+use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Support\Printable;
-use RedisLock\GuardedMutex;
 use RedisLock\Laravel\Cache\Fences;
 use RedisLock\Laravel\Cache\LocalFence;
-use RedisLock\Laravel\Cache\LockStores;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Checkpoint\WorkerProcess;
@@ -26,38 +24,41 @@ use RedisLock\Laravel\Writes\FencedWrites;
 use RedisLock\Laravel\Writes\OldSnapshot;
 use RedisLock\Laravel\Writes\SideSession;
 use RedisLock\Laravel\Writes\TableAccess;
-use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\SuccessorCheck;
 use RedisLock\Pdo\Writes\UnfinishedException;
+use Throwable;
 
 /**
- * Acquires a lock, runs work under its fence, and releases it. Jobs, run() and routes all do that through this class.
- * Whoever creates it must call release() in a finally block, even if acquire() has failed.
+ * Acquires one lock or a list of them, runs work under their fence, and releases them. Jobs, run() and routes all do
+ * that through this class.
  *
  * @internal
  */
 final class LockedRun
 {
-	/** Null if the lock is not in Redis. We keep the store, because the work may switch to another tenant's. */
+	/** Null if the locks are not in Redis. We keep the store, because the work may switch to another tenant's. */
 	public readonly ?Store $store;
 
-	/** How many seconds the terms or the settings allow for waiting. */
+	/** How many seconds the terms or the settings allow for waiting for each lock. */
 	public readonly float $wait;
 
-	/** It is on the stack from acquire() to release(). */
-	public readonly RunningLock $running;
+	/** As for GuardedMutex::release(). The caller sets it once the work has succeeded. */
+	public float $minHold = 0.0;
 
-	private readonly GuardedMutex|LocalFence $lock;
+	/** @var list<Acquisition> the locks that it holds now, in the order of their acquisition */
+	public array $held = [];
 
 	private readonly LockPlan $plan;
-
-	/** Null if the lock is not in Redis, because only a lock in Redis has checkpoints. */
-	private readonly ?GuardedRun $guarded;
 
 	private readonly float $grace;
 
 	/** @var list<string> */
 	private readonly array $connections;
+
+	/** As for a Claim, like $tenant. */
+	private readonly ?string $prefix;
+
+	private readonly ?string $tenant;
 
 	/**
 	 * @param string $label names the holder in Redis
@@ -67,76 +68,89 @@ final class LockedRun
 		private readonly Work $work,
 		private readonly Terms $terms,
 		private readonly Caller $caller,
-		TimeLimit $limit,
-		string $label,
-		?WorkerProcess $worker = null,
+		private readonly TimeLimit $limit,
+		private readonly string $label,
+		private readonly ?WorkerProcess $worker = null,
 	) {
 		// Read the whole file at once, because each call of the repository is expensive.
 		$settings = (array) Config::getFacadeRoot()->get('redislock', null);
-		$this->plan = new LockPlan($work, $terms, $limit, $settings);
 		$this->wait = $terms->wait ?? (float) Settings::seconds('fenced.wait', $settings);
 		$this->grace = $terms->grace ?? (float) Settings::seconds('fenced.grace', $settings);
 		$this->connections = $terms->fencedConnections();
 		WorkReports::check($work, $terms, $settings);
 		// Work that has lost its lock must not wait for the lock of the work that it starts.
 		Checkpoints::reach();
-		[$lock, $this->store] = $this->plan->lockAndStore(new LockStores(app()), $label);
-		$this->lock = $lock;
-		$this->running = new RunningLock(
-			$terms->name,
-			$lock,
-			$terms->limit,
-			$work->holder(),
-			Settings::isOn('fence_by_prefix', $settings) ? $this->store?->lockPrefix() : null,
-			$this->store?->tenant(),
-			$terms->fencesByDefault(),
-		);
-		$this->guarded = $lock instanceof LocalFence ? null : new GuardedRun($lock, $this->running, $work, $worker);
-		Fences::takeBack($work->holder(), $terms->name);
+		$this->plan = new LockPlan($work, $terms, $limit, $settings);
+		$this->store = $this->plan->store;
+		$this->prefix = Settings::isOn('fence_by_prefix', $settings) ? $this->store?->lockPrefix() : null;
+		$this->tenant = $this->store?->tenant();
+	}
+
+	/**
+	 * Holds all locks while the work runs. The work must put the application's code into fence().
+	 *
+	 * @param Closure(Acquisition, float): bool $acquire waits that many seconds for a lock. False: it is still busy
+	 * @param Closure(string): mixed $refuse runs instead of the work, without any lock. It gets the busy lock's name
+	 * @param int $rounds how often a list begins, each time with the lock that was busy before
+	 * @param bool $inOrder a list keeps each lock while it waits for the next
+	 */
+	public function hold(
+		Closure $acquire,
+		Closure $work,
+		Closure $refuse,
+		int $rounds = PHP_INT_MAX,
+		bool $inOrder = false,
+	): mixed {
+		$names = $this->terms->names;
+		if (count($names) === 1) {
+			// One lock does without the exception, whose stack trace would slow down every job that is turned away.
+			$result = $this->holdOne($acquire, $names[0], $this->wait, $work);
+			return $result === null ? $refuse($names[0]) : $result[0];
+		}
+		$holdOne = fn (string $name, float $wait, Closure $next): mixed =>
+			($this->holdOne($acquire, $name, $wait, $next) ?? throw new LockBusy($name))[0];
+		$mayRepeat = static function (Throwable $problem) use (&$rounds): bool {
+			return $problem instanceof LockBusy && --$rounds > 0;
+		};
+		$locks = new AllLocks($names, $holdOne, $mayRepeat, $this->work->kind === 'job' ? $this->limit->longestWait() : INF);
+		try {
+			return $inOrder ? $locks->runInOrder($this->wait, $work) : $locks->run($this->wait, $work);
+		} catch (LockBusy $busy) {
+			return $refuse($busy->lock);
+		}
 	}
 
 	/** If so, try without waiting, because the name may mean another lock in another store. */
-	public function isHeldByRoute(): bool
+	public function isHeldByRoute(string $name): bool
 	{
-		return $this->route() !== null;
+		return $this->route($name) !== null;
 	}
 
 	/** This is no NotAcquiredException, which the application would answer with 409. */
-	public function refuseUnderRoute(): void
+	public function refuseUnderRoute(string $name): void
 	{
-		$route = $this->route();
+		$route = $this->route($name);
 		if ($route !== null) {
-			$name = $this->terms->name;
 			throw new LogicException(Printable::text("The lock \"$name\" is already held by the route $route->label")
 				. '. Remove either FencedRoute or the inner lock, or put the inner work on a queue other than "sync"');
 		}
 	}
 
-	/** @return int|null the fencing token, or null if the lock is still held after the wait */
-	public function acquire(float $wait): ?int
-	{
-		$this->running->begin();
-		$lock = $this->lock;
-		$fence = $this->store === null
-			? $lock->acquire($wait)
-			: $this->store->retry()->acquire(static fn (float $wait): ?int => $lock->acquire($wait), $wait);
-		if ($fence !== null) {
-			$this->running->acquiredAt = hrtime(true) / 1e9;
-			$this->prepareForLoss();
-		}
-		return $fence;
-	}
-
-	/** Runs the code under the acquired lock. */
+	/** Runs the code under the fence and the checkpoints of all locks. */
 	public function fence(Closure $code): mixed
 	{
 		if ($this->connections === []) {
 			return $this->runSteps($code);
 		}
-		$claim = Fences::claim($this->running);
-		$this->running->reacquisition?->relyOn(new SuccessorCheck($claim, $this->connections, SideSession::open(...)));
+		$claims = [];
+		$check = null;
+		foreach ($this->held as $one) {
+			$claims[] = $claim = Fences::claim($one->running);
+			$check = $check?->withClaim($claim) ?? new SuccessorCheck($claim, $this->connections, SideSession::open(...));
+			$one->running->reacquisition?->relyOn($check);
+		}
 		$steps = fn (): mixed => $this->runSteps($code);
-		return FencedWrites::job($claim, $this->connections, $steps, $this->work->isSettled(...));
+		return FencedWrites::job($claims, $this->connections, $steps, $this->work->isSettled(...));
 	}
 
 	/**
@@ -154,55 +168,82 @@ final class LockedRun
 		}
 	}
 
-	/** Whether a LostException for this lock was thrown into the work, which may have replaced it with its own. */
+	/** Whether a LostException for any of its locks was thrown into the work. */
 	public function wasStopped(): bool
 	{
-		return $this->guarded !== null && $this->guarded->stopped;
-	}
-
-	/** Whether somebody else has taken the lock, even if the work has not noticed that. Ask before release(). */
-	public function findsRival(): bool
-	{
-		return $this->running->acquiredAt !== null
-			&& ($this->running->reacquisition?->findsRival() ?? !$this->lock->isHeld());
-	}
-
-	/** @param float $minHold as for GuardedMutex::release() */
-	public function release(float $minHold): void
-	{
-		try {
-			$this->running->reacquisition?->end();
-			$minHold = $this->running->reacquisition?->minHold($minHold) ?? $minHold;
-			if ($this->running->acquiredAt !== null) {
-				$this->giveBack(hrtime(true) / 1e9 - $this->running->acquiredAt, $minHold);
+		foreach ($this->held as $one) {
+			if ($one->wasStopped()) {
+				return true;
 			}
-		} finally {
-			$this->running->end();
-			FollowUps::afterRelease();
 		}
+		return false;
+	}
+
+	/**
+	 * @param Closure(Acquisition, float): bool $acquire as for hold()
+	 * @return array{mixed}|null the result of $next, or null if the lock is busy
+	 */
+	private function holdOne(Closure $acquire, string $name, float $wait, Closure $next): ?array
+	{
+		$one = $this->prepare($name);
+		$place = count($this->held);
+		try {
+			if (!$acquire($one, $wait)) {
+				return null;
+			}
+			$this->held[] = $one;
+			return [$next()];
+		} finally {
+			if (count($this->held) > $place) {
+				array_pop($this->held);
+			}
+			try {
+				// Report only now, because a job may run synchronously as well as in a worker without any harm.
+				if ($one->guarded?->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
+					Reporter::log(WorkReports::notInterrupted($this->work, $one->guarded->whyNotInterrupted));
+				}
+			} finally {
+				$one->release($this->minHold);
+			}
+		}
+	}
+
+	private function prepare(string $name): Acquisition
+	{
+		$lock = $this->plan->lock($name, $this->label);
+		$holder = $this->work->holder();
+		$byDefault = $this->terms->fencesByDefault();
+		$running = new RunningLock($name, $lock, $this->terms->limit, $holder, $this->prefix, $this->tenant, $byDefault);
+		$guarded = $lock instanceof LocalFence ? null : new GuardedRun($lock, $running, $this->work, $this->worker);
+		Fences::takeBack($holder, $name);
+		return new Acquisition($lock, $running, $this->store, $guarded, $this->plan, $this->work);
 	}
 
 	private function runSteps(Closure $code): mixed
 	{
-		$running = $this->running;
+		$locks = array_column($this->held, 'running');
 		$queued = null;
 		try {
 			try {
 				if ($this->connections !== []) {
-					$queued = UnfinishedWork::begin($running);
-					$running->confirm = (new Confirmation($running))->mayGoOn(...);
-					StaleSaves::begin($running, $this->caller);
+					$queued = UnfinishedWork::begin($locks);
+					Confirmation::begin($locks);
+					StaleSaves::begin($locks[0], $this->caller);
 				}
-				if ($this->terms->limit === null) {
+				foreach ($this->terms->limit === null ? $locks : [] as $running) {
 					OldSnapshot::begin($running);
+					// All locks meet the same transactions, and usually there is none.
+					if ($running->oldScope === null) {
+						break;
+					}
 				}
-				$result = $this->guarded === null
-					? $code()
-					: $this->guarded->run($code, $this->grace, $this->plan->loginEvery());
+				$result = $this->guard($code, 0, $this->plan->loginEvery());
 			} finally {
-				$this->endSteps();
+				$this->endSteps($locks);
 			}
-			UnfinishedWork::throwIfFlagged($running);
+			foreach ($locks as $running) {
+				UnfinishedWork::throwIfFlagged($running);
+			}
 			return $result;
 		} catch (UnfinishedException $problem) {
 			UnfinishedWork::fail($queued, $problem);
@@ -210,63 +251,48 @@ final class LockedRun
 		}
 	}
 
-	/** Each of these does nothing if its step has not begun. */
-	private function endSteps(): void
+	/** Runs the code under the guards of the lock at this place and of all later ones. */
+	private function guard(Closure $code, int $place, float $loginEvery): mixed
 	{
+		$one = $this->held[$place];
+		if ($one->guarded === null) {
+			return $code();
+		}
+		if (!isset($this->held[$place + 1])) {
+			return $one->guarded->run($code, $this->grace, $loginEvery);
+		}
 		try {
-			OldSnapshot::end($this->running);
+			$next = fn (): mixed => $this->guard($code, $place + 1, $loginEvery);
+			return $one->guarded->run($next, $this->grace, $loginEvery);
 		} finally {
-			$this->running->confirm = null;
-			StaleSaves::end($this->running);
+			$one->hasOutlastedWork = $one->running->lock->isHeld();
+		}
+	}
+
+	/**
+	 * Each of these does nothing if its step has not begun.
+	 *
+	 * @param list<RunningLock> $locks
+	 */
+	private function endSteps(array $locks): void
+	{
+		$running = array_pop($locks);
+		try {
+			OldSnapshot::end($running);
+		} finally {
+			$running->confirm = null;
+			if ($locks === []) {
+				StaleSaves::end($running);
+			} else {
+				$this->endSteps($locks);
+			}
 		}
 	}
 
 	/** Returns the route of this process that holds a lock of this name. */
-	private function route(): ?Work
+	private function route(string $name): ?Work
 	{
-		$holder = $this->terms->limit === null ? Fences::holder($this->terms->name) : null;
+		$holder = $this->terms->limit === null ? Fences::holder($name) : null;
 		return $holder instanceof Work && $holder->isRoute ? $holder : null;
-	}
-
-	private function prepareForLoss(): void
-	{
-		if ($this->store === null || !$this->lock instanceof GuardedMutex) {
-			return;
-		}
-		$name = $this->terms->name;
-		$kind = $this->work->kind;
-		// The claim keeps the first fencing token, also for work without fenced writes.
-		Fences::claim($this->running);
-		$isSemaphore = $this->terms->limit !== null;
-		[$client, $key] = $isSemaphore
-			? $this->store->locate("$name:semaphore", false)
-			: [$this->store->client(), $name];
-		$report = static fn () => Reporter::warn(Printable::text(
-			"The lock \"$name\" was lost, and Redis has no record of another holder. The $kind has acquired it again",
-		));
-		$renewFor = $this->plan->renewal();
-		$reacquisition = new Reacquisition($this->lock, $client, $key, $renewFor, $report, $isSemaphore);
-		$this->running->reacquisition = $reacquisition;
-		if ($isSemaphore) {
-			$reacquisition->relyOnOtherLock(static fn (): bool => Scope::claimsOf(Scope::on(null)) !== []);
-		}
-	}
-
-	private function giveBack(float $worked, float $minHold): void
-	{
-		// Report only now, because a job may run synchronously as well as in a worker without any harm.
-		if ($this->guarded?->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
-			Reporter::log(WorkReports::notInterrupted($this->work, $this->guarded->whyNotInterrupted));
-		}
-		Fences::giveBack(
-			$this->lock,
-			$this->terms->name,
-			$this->plan->lease,
-			$worked,
-			$this->wasStopped(),
-			$minHold,
-			$this->store?->retry(afterWork: true),
-			$this->work->kind,
-		);
 	}
 }

@@ -16,11 +16,12 @@ use RedisLock\Laravel\Writes\Databases;
 final class Terms
 {
 	/**
+	 * @param non-empty-list<string> $names in the order of AllLocks::sorted()
 	 * @param array{int, int}|null $delays seconds: the first time, and at most
 	 * @param list<string>|false|null $fenceWrites an empty list: the connections of the setting
 	 */
 	public function __construct(
-		public readonly string $name,
+		public readonly array $names,
 		public readonly ?string $store,
 		public readonly ?int $limit,
 		public readonly ?float $lease,

@@ -60,6 +60,13 @@ final class TimeLimit
 		return max($this->timeout + $lease, $this->redelivery);
 	}
 
+	/** For how many seconds a job may wait for a list of locks. The other half of its timeout is left for its work. */
+	public function longestWait(): float
+	{
+		// Laravel 11 does not tell us the worker's --timeout, so assume its default.
+		return $this->timeout > 0 ? $this->timeout / 2 : 30.0;
+	}
+
 	/** The shortest lease that outlasts the job without being renewed; 0: not known. */
 	public function wholeRun(): float
 	{

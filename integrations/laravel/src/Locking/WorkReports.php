@@ -35,11 +35,11 @@ final class WorkReports
 	}
 
 	/** Logs a wait for the caller's own lock, because the application takes its outcome for ordinary contention. */
-	public static function checkRefusal(Work $work, Terms $terms, float $wait): void
+	public static function checkRefusal(Work $work, Terms $terms, string $name, float $wait): void
 	{
 		// Another fiber is an ordinary rival, and a test holds the lock in order to play one.
 		$mayBeNested = $wait > 0 && $terms->limit === null && Fiber::getCurrent() === null && !Environment::isTest();
-		if ($mayBeNested && app(LiveLocks::class)->holds($terms->name)) {
+		if ($mayBeNested && app(LiveLocks::class)->holds($name)) {
 			Reporter::log(Report::ofOwnLock($work->name()));
 		}
 	}

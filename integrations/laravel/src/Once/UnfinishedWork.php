@@ -23,11 +23,17 @@ use RedisLock\Pdo\Writes\UnfinishedException;
  */
 final class UnfinishedWork
 {
-	/** @return Job|null the work's own entry in a queue. A run() inside a job must leave the exception to that job */
-	public static function begin(RunningLock $running): ?Job
+	/**
+	 * @param list<RunningLock> $locks all those of the work
+	 * @return Job|null the work's own entry in a queue. A run() inside a job must leave the exception to that job
+	 */
+	public static function begin(array $locks): ?Job
 	{
-		$queued = $running->queued = JobRun::innermost()?->job();
-		return $queued === ($running->holder->job ?? null) && !$queued instanceof SyncJob ? $queued : null;
+		$queued = JobRun::innermost()?->job();
+		foreach ($locks as $running) {
+			$running->queued = $queued;
+		}
+		return $queued === ($locks[0]->holder->job ?? null) && !$queued instanceof SyncJob ? $queued : null;
 	}
 
 	/** It does nothing once the lock has ended, although its caller's transaction may commit later. */

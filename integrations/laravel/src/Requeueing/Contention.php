@@ -113,6 +113,12 @@ final class Contention
 		}
 	}
 
+	/** Whether the job first found a lock held more than that many seconds ago. */
+	public function isOverdue(float $wait): bool
+	{
+		return Carbon::now()->getTimestamp() - $this->since > $wait;
+	}
+
 	/** From this time on, contention uses the job's tries. */
 	public function end(): int
 	{

@@ -4,11 +4,13 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Requeueing;
 
+use Closure;
 use Illuminate\Database\Query\Builder;
 use Illuminate\Database\Query\Expression;
 use Illuminate\Queue\Jobs\DatabaseJob;
 use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Support\Carbon;
+use RedisLock\Common\Retry\Release;
 use RedisLock\Common\Support\ParkedFlag;
 use RedisLock\Laravel\Queue\JobsTable;
 use RedisLock\Laravel\Queue\QueuedJobs;
@@ -53,12 +55,14 @@ final class ParkedJobs
 	/**
 	 * @param string $tag identifies the lock, in hexadecimal digits
 	 * @param int $longestDelay in seconds
+	 * @param Closure(): bool $isFree whether the lock is free now
 	 */
 	public function __construct(
 		private readonly RedisJob|DatabaseJob $job,
 		private readonly string $tag,
 		private readonly int $longestDelay,
 		private readonly ParkedFlag $flag,
+		private readonly Closure $isFree,
 	) {
 	}
 
@@ -117,26 +121,73 @@ final class ParkedJobs
 	}
 
 	/**
-	 * Moves the job that was parked first to the front of the queue.
+	 * For each lock, moves the job that was parked first to the front of the queue. If a lock is held again, none of
+	 * its jobs is woken, because it would only be parked again.
 	 *
-	 * @param callable(): bool $isWanted asked only if a job may be parked
-	 * @param bool $wasParked this job has been parked itself, so others may be, even if the flag has gone
+	 * @param non-empty-list<self> $locks those of one job
+	 * @param bool $wasParked this job has been parked itself, so others may be, even if their flag has gone
 	 */
-	public function wakeOne(callable $isWanted, bool $wasParked = false): void
+	public static function wakeOneOfEach(array $locks, bool $wasParked): void
 	{
-		if ($this->job instanceof RedisJob) {
-			if ($this->evaluate($this->job, "return redis.call('EXISTS', KEYS[1])") && $isWanted()) {
-				$this->evaluate($this->job, self::WAKE);
+		$job = $locks[0]->job;
+		if ($job instanceof RedisJob) {
+			$hasAny = count($locks) === 1 || self::anyInRedis($job, $locks);
+			foreach ($hasAny ? $locks : [] as $lock) {
+				if (self::anyInRedis($job, [$lock]) && ($lock->isFree)()) {
+					$lock->evaluate($job, self::WAKE);
+				}
 			}
 			return;
 		}
 		$now = Carbon::now()->getTimestamp();
-		if ($wasParked || rescue($this->flag->isSet(...), false, report: false)) {
-			$ids = $isWanted() ? $this->findInQueue($now) : [];
-		} else {
-			$ids = $this->findAmongNeighbors($now);
-			$ids = $ids !== [] && $isWanted() ? $ids : [];
+		$flagged = $wasParked ? $locks : self::withFlag($locks);
+		foreach (self::ifAny($flagged, static fn (array $tags): array => $locks[0]->findInQueue($now, $tags)) as $lock) {
+			$lock->wakeRow(($lock->isFree)() ? $lock->findInQueue($now, [$lock->tag]) : [], $now);
 		}
+		$others = array_diff_key($locks, $flagged);
+		foreach (self::ifAny($others, static fn (array $tags): array => $locks[0]->findAmongNeighbors($now, $tags)) as $lock) {
+			$ids = $lock->findAmongNeighbors($now, [$lock->tag]);
+			$lock->wakeRow($ids !== [] && ($lock->isFree)() ? $ids : [], $now);
+		}
+	}
+
+	/** @param non-empty-list<self> $locks */
+	private static function anyInRedis(RedisJob $job, array $locks): bool
+	{
+		$queue = QueuedJobs::redisKey($job->getRedisQueue(), $job->getQueue());
+		$keys = array_map(static fn (self $lock): string => "$queue:parked:$lock->tag", $locks);
+		$script = "return redis.call('EXISTS', unpack(KEYS))";
+		// @phpstan-ignore-next-line Laravel's eval() has other parameters than that of phpredis
+		return (bool) $job->getRedisQueue()->getConnection()->eval($script, count($keys), ...$keys);
+	}
+
+	/**
+	 * A failure ends the search, because each further flag would wait for Redis again.
+	 *
+	 * @param list<self> $locks
+	 * @return array<int, self> with their keys
+	 */
+	private static function withFlag(array $locks): array
+	{
+		$hasFlag = static fn (self $lock): bool => $lock->flag->isSet();
+		return Release::findsRedisSilent() ? [] : rescue(static fn () => array_filter($locks, $hasFlag), [], report: false);
+	}
+
+	/**
+	 * Spares a list the queries for each lock if one query for all of them finds nothing.
+	 *
+	 * @param array<int, self> $locks
+	 * @param Closure(list<string>): array<int|string> $find gets their tags
+	 * @return array<int, self>
+	 */
+	private static function ifAny(array $locks, Closure $find): array
+	{
+		return count($locks) <= 1 || $find(array_column($locks, 'tag')) !== [] ? $locks : [];
+	}
+
+	/** @param array<int|string> $ids the rows that may be parked for this lock. The first one that is gets woken */
+	private function wakeRow(array $ids, int $now): void
+	{
 		foreach ($ids as $id) {
 			$row = $this->rows()->where('id', $id)->where('payload', 'like', self::pattern("$this->tag:$id\""));
 			if ($row->where('available_at', '>', $now)->update(['available_at' => $now]) > 0) {
@@ -145,13 +196,20 @@ final class ParkedJobs
 		}
 	}
 
-	/** @return array<int|string> the IDs of the first rows that may be parked for the lock */
-	private function findInQueue(int $now): array
+	/**
+	 * @param list<string> $tags
+	 * @return array<int|string> the IDs of the first rows that may be parked for any of these locks
+	 */
+	private function findInQueue(int $now, array $tags): array
 	{
 		// Parked rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
 		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
-			->where(fn (Builder $rows) => $rows->where('available_at', '<=', $now)
-				->orWhere('payload', 'like', self::pattern("$this->tag:")))
+			->where(static function (Builder $rows) use ($now, $tags): void {
+				$rows->where('available_at', '<=', $now);
+				foreach ($tags as $tag) {
+					$rows->orWhere('payload', 'like', self::pattern("$tag:"));
+				}
+			})
 			->orderBy('id')->limit(20)->pluck('available_at', 'id');
 		return $rows->filter(static fn (int|string $at): bool => $at > $now)->keys()->all();
 	}
@@ -160,13 +218,17 @@ final class ParkedJobs
 	 * A row has no flag if Redis has lost it, or if version 2.0 has parked the row. Workers take rows in the order of
 	 * their IDs, so a job that has met this one is usually among the next rows that still exist.
 	 *
+	 * @param list<string> $tags
 	 * @return array<int|string> as findInQueue()
 	 */
-	private function findAmongNeighbors(int $now): array
+	private function findAmongNeighbors(int $now, array $tags): array
 	{
 		// With this condition in WHERE, the limit would not bound the search.
-		$isParked = 'queue = ? and reserved_at is null and available_at between ? and ? and payload like ?';
-		$values = [$this->job->getQueue(), $now + 1, $now + $this->longestDelay, self::pattern("$this->tag:")];
+		$hasTag = implode(' or ', array_fill(0, count($tags), 'payload like ?'));
+		$isParked = 'queue = ? and reserved_at is null and available_at between ? and ? and '
+			. (count($tags) === 1 ? $hasTag : "($hasTag)");
+		$patterns = array_map(static fn (string $tag): string => self::pattern("$tag:"), $tags);
+		$values = [$this->job->getQueue(), $now + 1, $now + $this->longestDelay, ...$patterns];
 		$side = fn (string $operator, string $direction): Builder => JobsTable::of($this->job)
 			->selectRaw("case when $isParked then id end as parked", $values)
 			->where('id', $operator, $this->job->getJobId())->orderBy('id', $direction)->limit(self::NEIGHBORS);

@@ -34,7 +34,7 @@ final class Parking
 	/** The name of a helper lock, which ensures that only one worker per queue waits. */
 	private readonly string $waiterName;
 
-	private readonly ParkedJobs $jobs;
+	public readonly ParkedJobs $jobs;
 
 	/** Call it before the job runs, because the job may switch the store to another tenant. */
 	public function __construct(
@@ -45,11 +45,12 @@ final class Parking
 		private readonly int $longestDelay,
 	) {
 		$this->history = WaitHistory::ofWorker();
-		$this->client = $store->client();
+		$this->client = $client = $store->client();
 		$this->tag = ParkedCount::tag($store, $name);
 		$this->waiterName = "redislock:waiter:$this->tag:{$contention->job->getQueue()}";
 		$flag = new ParkedFlag($store->locate($this->tag, fences: false)[0], $this->tag);
-		$this->jobs = new ParkedJobs($contention->job, $this->tag, $longestDelay, $flag);
+		$isFree = static fn (): bool => !$client->inspect($name)['held'];
+		$this->jobs = new ParkedJobs($contention->job, $this->tag, $longestDelay, $flag, $isFree);
 	}
 
 	/**
@@ -69,18 +70,17 @@ final class Parking
 			$fence = $acquire(0.0);
 		} else {
 			$fence = $acquire($this->history->lastRefused === $this->tag ? 0.0 : self::MOMENT)
-				?? $this->waitInLine($acquire, $fullWait, isOverdue: $now - $this->contention->since > $fullWait);
+				?? $this->waitInLine($acquire, $fullWait, $this->contention->isOverdue($fullWait));
 		}
 		$this->history->lastRefused = $fence === null ? $this->tag : null;
 		return $fence;
 	}
 
-	/** Call it when the job has its lock. */
+	/** Call it when the job has this lock. */
 	public function acquired(): void
 	{
 		// The long holder has gone, so the next one is worth a wait again.
 		$this->history->endPause($this->waiterName);
-		$this->wakeAfterJob();
 	}
 
 	/** @return array<string, string|list<string>> what the job's payload must contain when it is parked */
@@ -104,23 +104,13 @@ final class Parking
 			JobRun::after($this->contention->job, fn () => $this->jobs->postponeOthers($delay, $waited));
 		}
 		// The holder may have ended before it could see this job.
-		$this->wakeAfterJob();
+		(new WakeUps($this->contention))->add($this->jobs);
 	}
 
 	/** A job with a deadline needs each of its own deliveries. One that has had the lock was not refused. */
 	private function mayBePostponed(): bool
 	{
 		return !$this->contention->hasDeadline() && !$this->contention->hadLock;
-	}
-
-	/**
-	 * Wakes one parked job when this job ends. If the lock is held again by then, no job is woken, because it would
-	 * only be parked again.
-	 */
-	private function wakeAfterJob(): void
-	{
-		$isFree = fn (): bool => !$this->client->inspect($this->name)['held'];
-		JobRun::after($this->contention->job, fn () => $this->jobs->wakeOne($isFree, $this->contention->refunds > 0));
 	}
 
 	/**

@@ -31,9 +31,11 @@ use ReflectionMethod;
  */
 final class Requeue
 {
+	/** @param string $lock the name of the lock that the job has asked for last */
 	public function __construct(
 		private readonly object $job,
 		private readonly Terms $terms,
+		private readonly string $lock,
 		private readonly ?Parking $parking,
 		private readonly Caller $caller,
 	) {
@@ -53,7 +55,7 @@ final class Requeue
 				. 'so that it can be released back onto the queue when its lock is already held.');
 		}
 		if (!$isReleasable || !isset($job->job) || $job->job instanceof SyncJob) {
-			throw Busy::ofSynchronousJob($this->terms);
+			throw Busy::ofSynchronousJob($this->lock, $this->terms);
 		}
 		$delay = $this->delay((int) MockedJob::ask($job->job, $job->attempts(...)), $contention);
 		if ($contention === null || $this->parking === null) {

@@ -15,7 +15,7 @@ use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\UnfinishedException;
 
 /**
- * One lock of a job, a route or run(), and all that is known about it. LockedRun puts it on the stack and ends it.
+ * One lock of a job, a route or run(), and all that is known about it. Acquisition puts it on the stack and ends it.
  * The comment of each field names the class that sets it. What only lasts while the work runs is cleared by that class
  * too, and the rest goes with this object.
  *
@@ -26,22 +26,22 @@ final class RunningLock
 	/** @var array<int, self> outermost first, by object ID, because fibers can end their locks in any order */
 	private static array $stack = [];
 
-	/** From LockedRun, in seconds of the monotonic clock. Null while the work waits for the lock. */
+	/** From Acquisition, in seconds of the monotonic clock. Null while the work waits for the lock. */
 	public ?float $acquiredAt = null;
 
 	/** From Fences::claim(). It keeps the first fencing token, even if the lock is acquired again. */
 	public ?Claim $claim = null;
 
-	/** From LockedRun, once the lock was acquired in Redis. */
+	/** From Acquisition, once the lock was acquired in Redis. */
 	public ?Reacquisition $reacquisition = null;
 
-	/** @var (Closure(): bool)|null from LockedRun, while fenced work runs. It asks Redis whether that may go on */
+	/** @var (Closure(): bool)|null from Confirmation, while fenced work runs. It asks Redis whether that may go on */
 	public ?Closure $confirm = null;
 
 	/** From GuardedRun, while checkpoints may stop the work. */
 	public ?Guard $guard = null;
 
-	/** From StaleSaves, which numbers the locks in the order in which their fenced work begins. Otherwise it is 0. */
+	/** From StaleSaves, which numbers fenced work in the order in which it begins. Only its first lock has the number. */
 	public int $number = 0;
 
 	/** From UnfinishedWork: the queue's job in which the work has begun. */

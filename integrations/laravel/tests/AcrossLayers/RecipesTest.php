@@ -7,7 +7,8 @@ use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
 use LogicException;
 use RedisLock\Client;
-use RedisLock\Laravel\Tests\Recipes\Transfer;
+use RedisLock\Laravel\Tests\Recipes\Shop\Reserve;
+use RedisLock\Laravel\Tests\Recipes\Shop\Transfer;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
@@ -25,20 +26,20 @@ final class RecipesTest extends DatabaseTestCase
 		$this->useDatabase('sqlite');
 	}
 
-	protected function tearDown(): void
-	{
-		Transfer::$beforeWrite = null;
-		parent::tearDown();
-	}
-
 	private function isHeld(string $name): bool
 	{
 		return app(Client::class)->inspect($name)['held'];
 	}
 
-	private function counts(): array
+	private function openWallets(): void
 	{
-		return $this->column('SELECT n FROM counters ORDER BY id');
+		DB::statement('CREATE TABLE wallets (id INTEGER PRIMARY KEY, cents INT, updated_at TEXT)');
+		DB::table('wallets')->insert([['id' => 1, 'cents' => 100], ['id' => 2, 'cents' => 100]]);
+	}
+
+	private function balances(): array
+	{
+		return $this->column('SELECT cents FROM wallets ORDER BY id');
 	}
 
 	public function testTheLockLastsUntilTheOutermostCommit(): void
@@ -68,38 +69,56 @@ final class RecipesTest extends DatabaseTestCase
 
 	public function testATransferHoldsBothLocksInOneOrder(): void
 	{
-		$held = [];
-		Transfer::$beforeWrite = function () use (&$held): void {
-			$held[] = [$this->isHeld('account:1'), $this->isHeld('account:2')];
-		};
-		$transfer = new Transfer(2, 1);
-		$this->assertEquals((new Transfer(1, 2))->middleware(), $transfer->middleware());
+		$this->openWallets();
+		DB::listen(function ($query) use (&$held): void {
+			if (str_starts_with($query->sql, 'update "wallets"')) {
+				$held[] = [$this->isHeld('wallet:1'), $this->isHeld('wallet:2')];
+			}
+		});
+		$transfer = new Transfer('T-1', 2, 1, 30);
+		$this->assertEquals((new Transfer('T-2', 1, 2, 30))->middleware(), $transfer->middleware());
 		dispatch_sync($transfer);
-		dispatch_sync(new Transfer(1, 1));
-		$this->assertSame([[true, true], [true, false]], $held);
-		$this->assertSame([1, -1], $this->counts());
+		dispatch_sync($transfer);
+		$this->assertThrows(static fn () => dispatch_sync(new Transfer('T-3', 2, 1, 71)), \DomainException::class);
+		$this->assertThrows(static fn () => new Transfer('T-4', 1, 1, 30), \InvalidArgumentException::class);
+		$this->assertSame([[[true, true], [true, true]], [130, 70]], [$held, $this->balances()]);
 	}
 
 	public function testATransferGivesTheFirstLockBackIfTheSecondIsHeld(): void
 	{
-		$this->assertTrue(Cache::lock('account:2', 600)->get());
-		dispatch(new Transfer(1, 2));
+		$this->openWallets();
+		$this->assertTrue(Cache::lock('wallet:2', 600)->get());
+		dispatch(new Transfer('T-1', 1, 2, 30));
 		$this->runNextJob();
-		$this->assertSame([[0, 0], [0]], [$this->counts(), $this->column('SELECT attempts FROM jobs')]);
-		$this->assertFalse($this->isHeld('account:1'));
+		$this->assertSame([[100, 100], [0]], [$this->balances(), $this->column('SELECT attempts FROM jobs')]);
+		$this->assertFalse($this->isHeld('wallet:1'));
+	}
+
+	public function testAReservationTakesAllItsProductsOrNone(): void
+	{
+		DB::statement('CREATE TABLE products (id INTEGER PRIMARY KEY, name TEXT, stock INT, updated_at TEXT)');
+		DB::table('products')->insert([['id' => 1, 'stock' => 5], ['id' => 2, 'stock' => 1]]);
+		dispatch_sync(new Reserve(1, [2 => 1, 1 => 2]));
+		dispatch_sync(new Reserve(1, [2 => 1, 1 => 2]));
+		$this->assertThrows(static fn () => dispatch_sync(new Reserve(2, [1 => 1, 2 => 1])), \DomainException::class);
+		$this->assertSame([3, 0], $this->column('SELECT stock FROM products ORDER BY id'));
 	}
 
 	public function testALaterHolderOfEitherLockRefusesTheTransfer(): void
 	{
-		foreach (['account:1', 'account:2'] as $name) {
+		$this->openWallets();
+		foreach (['wallet:1', 'wallet:2'] as $name) {
 			$this->database->pdo->exec('DELETE FROM redislock_fences WHERE fence > 0');
 			$guard = new FenceGuard($this->database->pdo);
-			Transfer::$beforeWrite = fn () => $guard->claim($name, FenceGuard::MAX_FENCE);
+			$transfer = new Transfer('T-1', 1, 2, 30);
 			try {
-				dispatch_sync(new Transfer(1, 2));
+				$transfer->middleware()[0]->handle($transfer, static function () use ($guard, $name, $transfer): void {
+					$guard->claim($name, FenceGuard::MAX_FENCE);
+					$transfer->handle();
+				});
 				$this->fail("$name did not refuse it");
 			} catch (StaleFenceException $refusal) {
-				$this->assertSame([$name, [0, 0]], [$refusal->resource, $this->counts()]);
+				$this->assertSame([$name, [100, 100]], [$refusal->resource, $this->balances()]);
 			}
 		}
 	}

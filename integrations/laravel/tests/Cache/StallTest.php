@@ -165,6 +165,31 @@ final class StallTest extends ApplicationTestCase
 		$this->assertLessThanOrEqual(2, $this->attemptsUntilFailure());
 	}
 
+	#[TestWith([true])]
+	#[TestWith([false])]
+	public function testTheLocksOfAFinishedJobWaitForRedisOnce(bool $isList): void
+	{
+		config(['redislock.timeout' => 0.5]);
+		$reports = $this->collectReports();
+		$names = array_map(static fn (int $id) => "sku:$id", range(1, 20));
+		$locks = array_map(static fn ($name) => (new Fenced($name))->expireAfter(600), $isList ? [$names] : $names);
+		dispatch_sync(new ScriptedJob(fn () => $this->server->signal('STOP'), $locks));
+		$this->server->signal('CONT');
+		$this->assertCount(1, $reports);
+		$this->assertInstanceOf(FailureException::class, $reports[0]);
+		$redis = $this->server->connect();
+		$this->until(fn () => $redis->must('EXISTS', ...array_map($this->key(...), $names)) === 0);
+	}
+
+	#[Group('stalls')]
+	public function testAListThatExpiresWhileItsReleaseWaitsIsNotReportedAsLost(): void
+	{
+		$reports = $this->collectReports();
+		$pause = fn () => $this->server->connect()->must('CLIENT', 'PAUSE', '5000', 'WRITE');
+		dispatch_sync(new ScriptedJob($pause, [(new Fenced(['a', 'b', 'c']))->expireAfter(3)]));
+		$this->assertSame([], preg_grep('/"[ab]"/', array_map(static fn ($one) => $one->getMessage(), [...$reports])));
+	}
+
 	#[Group('stalls')]
 	#[TestWith(['overlap'])]
 	#[TestWith(['unique'])]

@@ -184,21 +184,22 @@ final class RunListTest extends RunTestCase
 		$this->assertEquals(Fenced::writes(['a']), Fenced::writes($repeated->take(1000)));
 	}
 
-	public function testAJobsRefusalShowsTheManualsMiddleware(): void
+	public function testAJobTakesAListInTheSameOrder(): void
 	{
 		$this->useDatabase('sqlite');
-		$job = fn () => $this->runSynchronously($this->fail(...), [Fenced::writes(self::BOTH)]);
-		$message = rescue($job, static fn (LogicException $refusal) => $refusal->getMessage(), report: false);
-		$ids = [10, 9, 10];
-		$middleware = eval('use ' . Fenced::class . ';' . strstr($message, 'return '));
-		$this->assertEquals([Fenced::writes('account:9'), Fenced::writes('account:10')], $middleware);
+		$work = static function () use (&$held): void {
+			$held = array_column(RunningLock::all(), 'name');
+			Fenced::once('transfer', self::move(...));
+		};
+		$this->runSynchronously($work, [Fenced::writes(['wallet:10', 'wallet:9', 'order:100', 'wallet:9'])]);
+		$this->assertSame(['order:100', 'wallet:9', 'wallet:10'], $held);
+		$this->assertCounters(-1, 1);
+		$this->assertNothingIsLeft();
 	}
 
-	public function testAJobAndATransactionAreRefused(): void
+	public function testATransactionIsRefused(): void
 	{
 		$this->useDatabase('sqlite');
-		$job = fn () => $this->runSynchronously(self::move(...), [Fenced::writes(self::BOTH)]);
-		$this->assertThrows($job, LogicException::class, 'one Fenced middleware for each lock');
 		$inTransaction = static fn () => DB::transaction(static fn () => self::locked(self::BOTH, self::move(...)));
 		$this->assertThrows($inTransaction, LogicException::class, 'cannot start inside a transaction');
 		$again = static fn () => Fenced::writes(self::BOTH)->waitFor(0.01)->run(self::move(...));

@@ -5,12 +5,8 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests\Recipes;
 
-use App\Models\Counter;
-use Illuminate\Contracts\Queue\ShouldQueue;
-use Illuminate\Foundation\Queue\Queueable;
 use Illuminate\Support\Facades\DB;
 use LogicException;
-use RedisLock\Laravel\Fenced;
 use RedisLock\MutexFactory;
 use RuntimeException;
 
@@ -23,36 +19,4 @@ function lockUntilCommit(string $name): int
 	$fence = $lock->acquire(wait: 5.0) ?? throw new RuntimeException("$name is busy");
 	DB::afterCommit(fn () => rescue(fn () => $lock->release()));
 	return $fence;
-}
-
-final class Transfer implements ShouldQueue
-{
-	use Queueable;
-
-	public static ?\Closure $beforeWrite = null;
-
-	public int $tries = 5;
-
-	public function __construct(public int $fromId, public int $toId)
-	{
-	}
-
-	public function middleware(): array
-	{
-		return collect([$this->fromId, $this->toId])
-			->unique()
-			->sort()
-			->map(fn ($id) => Fenced::writes("account:$id"))
-			->values()
-			->all();
-	}
-
-	public function handle(): void
-	{
-		self::$beforeWrite?->__invoke();
-		DB::transaction(function (): void {
-			Counter::findOrFail($this->fromId)->decrement('n');
-			Counter::findOrFail($this->toId)->increment('n');
-		});
-	}
 }

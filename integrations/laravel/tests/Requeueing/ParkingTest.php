@@ -642,9 +642,11 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->park(self::job('1'));
 		dispatch(new PlainJob('waker'));
 		$tag = hash('xxh128', $this->key('a'));
-		$jobs = new ParkedJobs(tap(Queue::pop())->delete(), $tag, 600, new ParkedFlag(Cache::client(), $tag));
-		$jobs->wakeOne(function () use ($jobs) {
-			$jobs->wakeOne(fn () => true);
+		$waker = tap(Queue::pop())->delete();
+		$flag = new ParkedFlag(Cache::client(), $tag);
+		$wake = fn ($isFree) => ParkedJobs::wakeOneOfEach([new ParkedJobs($waker, $tag, 600, $flag, $isFree)], false);
+		$wake(function () use ($wake) {
+			$wake(fn () => true);
 			return true;
 		});
 		$this->runJobs(2);

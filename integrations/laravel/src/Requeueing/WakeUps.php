@@ -1,0 +1,36 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Requeueing;
+
+use RedisLock\Laravel\Queue\JobRun;
+
+/**
+ * Wakes one parked job for each of a job's locks when that job ends. It takes the locks together, so that a list
+ * searches the queue only once if nobody waits.
+ *
+ * @internal
+ */
+final class WakeUps
+{
+	/** @var array<int, ParkedJobs> by object ID */
+	private array $locks = [];
+
+	public function __construct(private readonly Contention $contention)
+	{
+	}
+
+	public function add(ParkedJobs $lock): void
+	{
+		if ($this->locks === []) {
+			JobRun::after($this->contention->job, $this->run(...));
+		}
+		$this->locks[spl_object_id($lock)] = $lock;
+	}
+
+	private function run(): void
+	{
+		ParkedJobs::wakeOneOfEach(array_values($this->locks), $this->contention->refunds > 0);
+	}
+}

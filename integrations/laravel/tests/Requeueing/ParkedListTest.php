@@ -1,0 +1,131 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Laravel\Tests\Requeueing;
+
+use App\Jobs\ScriptedJob;
+use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\DB;
+use Illuminate\Support\Facades\Event;
+use PHPUnit\Framework\Attributes\DataProvider;
+use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock;
+use RedisLock\Laravel\Events\FencedJobSkipped;
+use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
+use RedisLock\Laravel\Tests\Support\WaitObserver;
+
+/** A job with a list of locks waits in its queue as a job with one lock does. */
+final class ParkedListTest extends ContendedQueueTestCase
+{
+	#[TestWith(['redis', 'a', false])]
+	#[TestWith(['redis', 'c', true])]
+	#[TestWith(['database', 'b', false])]
+	#[TestWith(['database', 'c', true])]
+	public function testItWaitsWithoutALockOrATryUntilItIsWoken($queue, $busy, $onQuorum): void
+	{
+		$this->useQueue($queue);
+		$servers = $onQuorum ? $this->useQuorum() : null;
+		Event::listen(FencedJobSkipped::class, function ($event) use (&$skipped) {
+			$skipped[] = $event->lock;
+		});
+		$lock = $this->hold($busy);
+		dispatch(self::job('list', lock: ['c', 'a', 'b']));
+		$this->runJobs(2);
+		$this->assertSame([[$busy], []], [$skipped, $this->jobsThatSaid()]);
+		$isHeld = fn ($name) => Cache::client()->inspect($name)['held'];
+		$this->until(fn () => array_values(array_filter(['a', 'b', 'c'], $isHeld)) === [$busy]);
+		$lock->release();
+		dispatch(self::job('holder', lock: $busy));
+		$this->runJobs(2);
+		$this->assertSame([['holder', 'list'], 0], [$this->jobsThatSaid(), $this->jobsInQueue()]);
+	}
+
+	#[DataProvider('queues')]
+	public function testItPassesItsTurnOnIfItMeetsAnotherLock($queue): void
+	{
+		$this->useQueue($queue);
+		$lock = $this->hold('b');
+		dispatch(self::job('list', lock: ['a', 'b']));
+		dispatch(self::job('behind', lock: 'b'));
+		$this->runJobs(2);
+		$lock->release();
+		$lock = $this->hold('a');
+		dispatch(self::job('holder of b', lock: 'b'));
+		$this->runJobs(4);
+		$this->assertSame(['holder of b', 'behind'], $this->jobsThatSaid());
+		$lock->release();
+		dispatch(self::job('holder of a'));
+		$this->runJobs(2);
+		$this->assertSame(['holder of a', 'list'], $this->jobsThatSaid());
+		$this->assertNothingLeft();
+	}
+
+	#[TestWith(['redis', true])]
+	#[TestWith(['database', true])]
+	#[TestWith(['database', false])]
+	public function testItWakesAJobForEachOfItsLocks($queue, $keepsFlags): void
+	{
+		$this->useQueue($queue);
+		foreach (['a', 'c'] as $name) {
+			$lock = $this->hold($name);
+			dispatch(self::job($name, lock: $name));
+			$this->runJobs();
+			$lock->release();
+		}
+		if (!$keepsFlags) {
+			$this->redis()->del($this->redis()->keys($this->key('redislock:parked:*')));
+		}
+		dispatch(self::job('list', lock: ['a', 'b', 'c']));
+		$this->runJobs(3);
+		$this->assertEqualsCanonicalizing(['list', 'a', 'c'], $this->jobsThatSaid());
+		$this->assertNothingLeft();
+	}
+
+	#[DataProvider('queues')]
+	public function testItAsksItsQueueAsOftenAsOneLockDoes($queue): void
+	{
+		$this->useQueue($queue);
+		$commands = 0;
+		$count = function () use (&$commands) {
+			$commands++;
+		};
+		app('redis')->enableEvents();
+		app('redis')->connection('queue')->listen($count);
+		DB::listen($count);
+		$cost = function ($names) use (&$commands) {
+			dispatch(new ScriptedJob(fn () => null, [Fenced::writes($names)->fenceWrites(false)]));
+			$commands = 0;
+			$this->runJobs();
+			return $commands;
+		};
+		$cost('a');
+		$this->assertGreaterThan(0, $one = $cost('a'));
+		$this->assertSame($one, $cost(array_map(fn ($id) => "sku:$id", range(1, 100))));
+	}
+
+	#[DataProvider('queues')]
+	public function testOnlyAnOverdueJobKeepsALockWhileItWaitsForTheNext($queue): void
+	{
+		$this->useQueue($queue);
+		$lock = $this->hold('b');
+		dispatch(self::job('list', lock: ['a', 'b']));
+		$this->assertFalse(WaitObserver::watch($this->runJobs(...)));
+		$lock->release();
+		$this->travel(600)->seconds();
+		$lock = $this->hold('b');
+		WaitObserver::watch($this->runJobs(...), function () use ($lock, &$holdsFirst) {
+			$holdsFirst = Cache::client()->inspect('a')['held'];
+			$lock->release();
+		});
+		$this->assertSame([true, ['list']], [$holdsFirst, $this->jobsThatSaid()]);
+	}
+
+	private function hold($name): RedisLock
+	{
+		$label = 'Holder [wakes ' . hash('xxh32', "$this->queue $this->id") . ']';
+		$this->assertNotNull(($lock = Cache::client()->lock($name, 100, false, label: $label))->acquire(10.0));
+		return $lock;
+	}
+}
