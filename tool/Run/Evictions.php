@@ -27,26 +27,26 @@ final class Evictions
 	}
 
 	/**
-	 * @param int|null $stored the fencing token that inspect() has found
-	 * @param int $own that of the lost lock
+	 * @param array{fence: ?int, nodes?: array<string, ?string>} $state what inspect() has just returned
+	 * @param int $own the fencing token of the lost lock
 	 * @return string|null null: no eviction can have hidden anybody
 	 */
-	public function whyRivalMayBeHidden(?int $stored, int $own): ?string
+	public function whyRivalMayBeHidden(array $state, int $own): ?string
 	{
 		$addresses = array_column(Internal::servers($this->client), 'address');
-		// On a quorum, that token may come from a node that the rival has not reached.
-		if ($stored !== null && count($addresses) === 1) {
+		// On a quorum, the stored token may come from a node that the rival has not reached.
+		if ($state['fence'] !== null && count($addresses) === 1) {
 			return null;
 		}
-		['prefix' => $prefix, 'timeout' => $timeout] = Internal::settings($this->client);
-		$key = Internal::keys($prefix, $this->name)['fence'];
+		$key = Internal::keys(Internal::settings($this->client)['prefix'], $this->name)['fence'];
 		// A rival has had a majority of the nodes, so any other majority includes one of them.
 		$needed = intdiv(count($addresses), 2) + 1;
+		$spare = count($addresses) - $needed;
+		// Ask the nodes that have just failed last, because the job works without its lock while we wait for them.
+		$failed = array_keys(array_filter($state['nodes'] ?? []));
 		$doubt = null;
-		$until = hrtime(true) + $timeout * 1e9;
-		foreach ($addresses as $address) {
-			// The job works meanwhile, so silent nodes do not each get a timeout.
-			if (hrtime(true) >= $until || !($this->hasTimeForCall)()) {
+		foreach ([...array_diff($addresses, $failed), ...$failed] as $address) {
+			if (!($this->hasTimeForCall)()) {
 				break;
 			}
 			$answer = $this->ask(Internal::owner($this->client, $key) ?? $address, $key, $own);
@@ -54,6 +54,9 @@ final class Evictions
 				return null;
 			}
 			$doubt ??= $answer;
+			if ($answer !== null && --$spare < 0) {
+				break;
+			}
 		}
 		return $doubt ?? 'too little time was left to ask whether Redis has evicted keys';
 	}

@@ -210,7 +210,7 @@ final class Lease
 			return $rival;
 		}
 		$evictions = new Evictions($this->client, $this->name, $this->hasTimeForCall(...));
-		$doubt = $evictions->whyRivalMayBeHidden($state['fence'], $previous);
+		$doubt = $evictions->whyRivalMayBeHidden($state, $previous);
 		if ($doubt !== null) {
 			return $doubt;
 		}

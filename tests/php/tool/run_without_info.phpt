@@ -52,7 +52,7 @@ is_terminated($evicted, 'INFO shows evictions', 'Redis has evicted keys, so');
 is_terminated($onQuorum, 'no node of a quorum answers', 'did not answer in time');
 $asked = fn (FaultProxy $proxy) =>
 	count(array_filter($proxy->log(), fn ($entry) => str_contains($entry['words'][1] ?? '', 'stats')));
-same([1, 1], [$asked($silent), array_sum(array_map($asked, $nodes))], 'the job only waits for one timeout');
+same([1, 2], [$asked($silent), array_sum(array_map($asked, $nodes))], 'run stops once no majority can answer');
 $needless->until('so it was acquired again', 2);
 $needless->type("3\n");
 same(3, $needless->end()['status'], 'while Redis has the fencing token, INFO is not needed');
