@@ -11,13 +11,12 @@ use RedisLock\Tool\Support\InputFile;
 use RedisLock\Tool\Support\Output;
 use RedisLock\Tool\Support\Stop;
 use RedisLock\Tool\Support\Terminal;
-use RedisLock\Tool\Support\Text;
 use RedisLock\Tool\Support\UsageError;
 
 /** Where the locks are, and how to speak to the user: from the options, the environment and php.ini. */
 final class Context
 {
-	/** Of a DSN, a list of them, or the file that has them. The extension has the same limit. */
+	/** Of a DSN or a list of them. The extension has the same limit. */
 	private const MAX_DSN_LENGTH = 1024 * 1024;
 
 	public readonly Output $out;
@@ -161,7 +160,7 @@ final class Context
 			throw new UsageError("--$option and --$option-file cannot be used together");
 		}
 		if ($file !== null) {
-			$given = preg_replace('/^(\xEF\xBB\xBF)?\h*+#.*+/m', '', self::contents("--$option-file", $file));
+			$given = InputFile::read("--$option-file", $file)->text();
 		} elseif ($given !== null && preg_match('~(^|,|://)[^/?,]*@|[?&][^=&]*(pass|auth)[^=&]*=~i', $given)) {
 			$this->out->note(
 				"a password on the command line is visible to other users in the process list. Use $variable or "
@@ -172,25 +171,6 @@ final class Context
 		}
 		$given ??= self::environment($variable);
 		return $given === null ? null : self::joined($given);
-	}
-
-	private static function contents(string $option, string $file): string
-	{
-		$problem = null;
-		// Of a folder PHP returns "", and only a notice says more.
-		set_error_handler(function (int $level, string $text) use (&$problem): bool {
-			$problem = preg_replace('/^.*(: |errno=\d+ )/s', '', $text);
-			return true;
-		});
-		try {
-			$text = file_get_contents(InputFile::path($file), length: self::MAX_DSN_LENGTH + 1);
-		} finally {
-			restore_error_handler();
-		}
-		if ($problem === null && strlen($text) > self::MAX_DSN_LENGTH) {
-			throw new UsageError("$option: the file is longer than 1 MiB. It should only list DSNs, such as redis://host:6379");
-		}
-		return $problem === null ? $text : throw new UsageError("$option: cannot read " . Text::printable($file) . ": $problem");
 	}
 
 	/** The tool also accepts one DSN a line. Everything else is left to the extension. */

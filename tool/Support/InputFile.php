@@ -7,12 +7,54 @@ namespace RedisLock\Tool\Support;
 /** The value of an option such as --servers-file. */
 final class InputFile
 {
+	private const MAX_LENGTH = 1024 * 1024;
+
+	private function __construct(private readonly string $option, #[\SensitiveParameter] public readonly string $bytes)
+	{
+	}
+
+	/** @throws UsageError */
+	public static function read(string $option, string $file): self
+	{
+		$problem = null;
+		// Catch the notice, because PHP returns "" for a folder, and only the notice gives the cause.
+		set_error_handler(function (int $level, string $text) use (&$problem): bool {
+			$problem = preg_replace('/^.*(: |errno=\d+ )/s', '', $text);
+			return true;
+		});
+		try {
+			$bytes = (string) file_get_contents(self::path($file), length: self::MAX_LENGTH + 1);
+		} finally {
+			restore_error_handler();
+		}
+		if ($problem !== null) {
+			throw new UsageError("$option: cannot read " . Text::printable($file) . ": $problem");
+		}
+		if (strlen($bytes) > self::MAX_LENGTH) {
+			throw new UsageError("$option: the file is longer than 1 MiB. Check that you have named the right file");
+		}
+		return new self($option, $bytes);
+	}
+
+	/**
+	 * Returns the text without a byte order mark, comment lines and surrounding blanks.
+	 *
+	 * @throws UsageError
+	 */
+	public function text(): string
+	{
+		if (str_contains($this->bytes, "\0")) {
+			throw new UsageError("$this->option: the file contains a NUL byte. Save it as UTF-8, not UTF-16");
+		}
+		return trim((string) preg_replace(['/^\xEF\xBB\xBF/', '/(*ANYCRLF)^\h*+#.*+/m'], '', $this->bytes));
+	}
+
 	/**
 	 * Returns the path by which PHP can read it. PHP follows links by itself, which leads nowhere for the descriptor of
 	 * a pipe, as in <(…), or of a deleted file, as in a here-document. Any other file is opened anew, so that its
 	 * descriptor keeps its position for the next reader.
 	 */
-	public static function path(string $file): string
+	private static function path(string $file): string
 	{
 		$isDescriptor = preg_match('~^/(?:dev/stdin|(?:dev|proc/self)/fd/(\d+))$~D', $file, $match) === 1;
 		return match (true) {
