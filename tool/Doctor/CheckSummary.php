@@ -20,7 +20,7 @@ final class CheckSummary
 			FenceCheck::class => "the stored fencing tokens are valid and not ahead of the server's clock",
 			TimeoutCheck::class => 'the Redis timeouts are short enough for the lock TTL',
 			RightsCheck::class => 'the Redis user has all required permissions',
-			OverrideCheck::class => 'the CLI and php.ini use the same servers and prefix',
+			OverrideCheck::class => 'php.ini selects no other locks',
 			FrameworkCheck::class => "the framework's own checks found no problems",
 			default => $check->title(),
 		};

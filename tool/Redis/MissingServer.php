@@ -11,15 +11,10 @@ final class MissingServer
 {
 	public static function remedy(): string
 	{
-		return self::line() . ' In a crontab, you can instead add the line REDISLOCK_SERVERS=redis://HOST:6379 above '
-			. 'the job.';
-	}
-
-	public static function line(): string
-	{
 		// Prefer the extension's own file, which on Debian is a link that the CLI and PHP-FPM share.
 		$own = preg_grep('~redislock\.ini$~', IniFolders::files()) ?: [];
 		$file = ($own === [] ? php_ini_loaded_file() : realpath(reset($own))) ?: 'php.ini';
-		return "Add redislock.servers = \"redis://HOST:6379\" to $file, with the same HOST on every machine.";
+		return "Add redislock.servers = \"redis://HOST:6379\" to $file, with the same HOST on every machine. "
+			. 'In a crontab, you can instead add the line REDISLOCK_SERVERS=redis://HOST:6379 above the job.';
 	}
 }

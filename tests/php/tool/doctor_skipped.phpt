@@ -16,7 +16,12 @@ preg_match_all('/^skipped  ([^:]+): \S/m', $out, $found);
 $expected = ['class conflicts', '--admin-servers', 'Sentinel', 'cluster slots', 'replication', 'quorum'];
 same($expected, $found[1], 'a single server');
 check(preg_match('/sentinels agree|does not lose/', $out) === 0, 'nothing is promised', out: $out);
-check(str_contains($out, "\n0 problems, 0 warnings, 1 hint, 0 not checked\n"), 'a skip is no finding', out: $out);
+check(str_contains($out, "\n0 problems, 0 warnings, 0 hints, 0 not checked\n"), 'a skip is no finding', out: $out);
+
+$server->connect()->must('CONFIG', 'SET', 'appendfsync', 'no');
+$advice = "→ Run the following in redis-cli on each of these servers, replicas too.\n           To keep the change";
+check(str_contains($out = $report($server->dsn()), $advice), 'each sentence of a remedy has its own line', out: $out);
+$server->connect()->must('CONFIG', 'SET', 'appendfsync', 'everysec');
 
 preg_match_all('/^fine +(.*)/m', $report("unix://$server->dir/missing"), $found);
 same([], preg_grep('/php\.ini|configured|JIT/', $found[1], PREG_GREP_INVERT), 'without Redis, only PHP is checked');

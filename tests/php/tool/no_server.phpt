@@ -27,14 +27,14 @@ $ran = tool(['run', '--prefix', "shop:\r", 'job', 'echo', 'ran'], $odd);
 same([0, "ran\n"], [$ran['status'], $ran['out']], '--prefix may be anything');
 $ran = tool(['run', 'job', 'echo', 'ran'], $odd + ['REDISLOCK_CONSOLE' => 'REDISLOCK_SERVERS,REDISLOCK_PREFIX']);
 same([0, "ran\n"], [$ran['status'], $ran['out']], "and so may a framework's setting");
-same([1, ['prefix-variable' => 'problem', 'ini-differs' => 'hint']], $severities($odd), 'doctor and the prefix');
+same([1, ['prefix-variable' => 'problem']], $severities($odd), 'doctor and the prefix');
 
 $none = ['REDISLOCK_SERVERS' => null, 'REDISLOCK_PREFIX' => null];
 same([1, ['no-address' => 'problem']], $severities($none), 'doctor without a server');
 $console = ['REDISLOCK_FINDINGS' => '[]'];
 same([0, ['not-checked' => 'unknown']], $severities($none + $console), 'an application that needs none');
 $own = ['REDISLOCK_SERVERS' => $server->dsn()] + $none + $console;
-same([0, ['ini-differs' => 'hint']], $severities($own), "a framework's server is not that of new RedisLock()");
+same([0, []], $severities($own), 'a framework needs no server in php.ini');
 
 mkdir($folder = "$server->dir/conf.d");
 file_put_contents("$folder/20-redislock.ini", 'redislock.servers = "redis://:s3"cret@shared.invalid"');

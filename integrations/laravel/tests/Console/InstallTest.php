@@ -78,6 +78,27 @@ final class InstallTest extends TestCase
 		$this->assertSame($files, $this->files());
 	}
 
+	public function testItWarnsIfTheLocksStayOnThisMachineAlthoughPhpIniNamesAnotherHost(): void
+	{
+		$this->assertStringNotContainsString('ini-differs', $this->install());
+		// Nothing connects to this name, or looks it up.
+		file_put_contents($ini = Php::scanFolder() . '/server.ini', 'redislock.servers = "redis://shared.invalid"');
+		try {
+			$this->assertMatchesRegularExpression('/^warning +ini-differs .* shared\.invalid/m', $this->install());
+		} finally {
+			unlink($ini);
+		}
+	}
+
+	public function testDoctorFindsNothingInTheInstalledApplication(): void
+	{
+		$this->install();
+		$this->write(['.env' => "APP_ENV=production\n" . self::LINE]);
+		$report = json_decode($this->artisan(1, 'redislock', 'doctor', '--strict', '--json'), true);
+		// The tests' server saves nothing, and nothing else may be found.
+		$this->assertSame(['no-persistence'], array_column($report['findings'], 'id'));
+	}
+
 	public static function envFiles(): iterable
 	{
 		yield 'CRLF' => ["APP_ENV=local\r\nA=1\r\n", "REDISLOCK_STORE=redis\r\n"];

@@ -43,6 +43,22 @@ final class ToolTest extends TestCase
 		$this->assertMatchesRegularExpression('~^versions extension .*, redislock/pdo \S~m', $report);
 	}
 
+	public function testDoctorOnlyMentionsAPhpIniThatNamesAnotherServer(): void
+	{
+		$severity = function (): ?string {
+			$report = json_decode($this->app->console('redislock', 'doctor', '--json', "--path=$this->folder"), true);
+			return array_column($report['findings'], 'severity', 'id')['ini-differs'] ?? null;
+		};
+		$this->assertNull($severity());
+		// Nothing connects to this name, or looks it up.
+		file_put_contents($ini = Php::scanFolder() . '/server.ini', 'redislock.servers = "redis://shared.invalid"');
+		try {
+			$this->assertSame('warning', $severity());
+		} finally {
+			unlink($ini);
+		}
+	}
+
 	public function testOnlyDoctorGetsTheApplicationsTimeout(): void
 	{
 		$doctor = function (array $settings): string {
