@@ -72,7 +72,7 @@ $lose = function (RedisServer $replica, int $others) use ($master): void {
 };
 if (!scripts_ignore_min_replicas()) {
 	$first = $replicate($master);
-	$follow('one replica', [$master, $first], [], ['min-replicas'], fn () => $lose($first, 0));
+	$follow('one replica', [$master, $first], [], [], fn () => $lose($first, 0));
 	$replicas = [$replicate($master), $replicate($master)];
 	$follow('two replicas', [$master, ...$replicas], ['min-replicas'], [], fn () => $lose($replicas[0], 1));
 
@@ -84,7 +84,7 @@ if (!scripts_ignore_min_replicas()) {
 	// A node only names a replica that has received something.
 	$named = fn () => $node->connect()->must('SET', 'a', 1) && count($node->connect()->must('CLUSTER', 'SLOTS')[0]) > 3;
 	wait_until($named, 'the replica is named');
-	$follow('a cluster with a replica', [$node, $second], ['failover-slow'], ['min-replicas']);
+	$follow('a cluster with a replica', [$node, $second], ['failover-slow']);
 
 	// A new setting in a remedy needs a scene above.
 	$source = implode(array_map(file_get_contents(...), glob(tool_classes() . '/Doctor/*.php')));
