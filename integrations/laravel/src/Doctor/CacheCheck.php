@@ -24,8 +24,11 @@ final class CacheCheck
 	{
 		$onRedis = Settings::stores('redis', 'redislock');
 		$ours = array_map(strval(...), array_keys(Settings::stores('redislock')));
+		$default = (string) config('cache.default');
+		// Include the store of Fenced, because Fenced also locks in a store with Laravel's own driver.
+		$ofFenced = array_intersect([Settings::name(config('redislock.store') ?: $default)], array_keys($onRedis));
 		$hints = [];
-		foreach ($ours as $name) {
+		foreach (array_unique([...$ours, ...$ofFenced]) as $name) {
 			$locks = self::database(static fn (): mixed => $stores->peek($name)?->clientArguments()[0]);
 			$isThere = static fn (array $cache): bool => $locks !== null && $locks === self::databaseOfCache($cache);
 			$sharing = array_filter($onRedis, $isThere);
@@ -46,7 +49,6 @@ final class CacheCheck
 				);
 			}
 		}
-		$default = (string) config('cache.default');
 		$chosen = Env::get('CACHE_STORE');
 		if (!in_array($default, $ours, true) && !config('redislock.store') && in_array($chosen, $ours, true)) {
 			// Laravel's file read CACHE_DRIVER before version 11.
@@ -79,7 +81,7 @@ final class CacheCheck
 		[$address, $query] = explode('?', (string) preg_replace('~^.*://([^/]*@)?~', '', $dsn), 2) + [1 => ''];
 		parse_str($query, $options);
 		[$server, $database] = str_starts_with($address, '/') ? [$address, 0] : explode('/', $address, 2) + [1 => 0];
-		$server = preg_replace(['/^localhost(?=:|$)/', '/:6379$/'], ['127.0.0.1', ''], (string) $server);
+		$server = preg_replace(['/^(localhost|\[::1\])(?=:|$)/i', '/:6379$/'], ['127.0.0.1', ''], (string) $server);
 		return serialize([$server, $options['sentinel'] ?? null, (int) ($options['db'] ?? $database)]);
 	}
 }

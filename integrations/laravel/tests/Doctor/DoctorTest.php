@@ -81,6 +81,10 @@ final class DoctorTest extends ApplicationTestCase
 			'apart' => [false, [$ours + ['lock_connection' => 'default']]],
 			'no lock_connection' => [true, [$ours]],
 			'another store' => [true, [$ours + ['lock_connection' => 'default'], ['driver' => 'redis']]],
+			"Laravel's driver, apart" => [false, [['driver' => 'redis', 'lock_connection' => 'default'] + $ours]],
+			"Laravel's driver" => [true, [['driver' => 'redis'] + $ours]],
+			'a store that Fenced does not use' =>
+				[false, [$ours + ['servers' => 'redis://127.0.0.1:1/1'], ['driver' => 'redis'] + $ours]],
 			'servers elsewhere' => [false, [$ours + ['servers' => 'redis://127.0.0.1:1/1']]],
 			'servers in the same place' => [true, [$ours + ['servers' => $cacheDsn]]],
 		];
