@@ -60,10 +60,27 @@ final class TaskLease
 	public static function ofStore(?string $name): ?Report
 	{
 		$name = $name ?: (string) config('cache.default');
-		return self::isOurs($name) || Environment::isDevelopment() ? null : self::untilLocksMove(
-			"the driver of the cache store \"$name\" is not \"redislock\"",
+		return self::isOurs($name) || Environment::isDevelopment() ? null : self::ofDriver(
+			$name,
+			'',
 			'set CACHE_STORE, or for the scheduler SCHEDULE_CACHE_STORE, to a store with that driver',
 		);
+	}
+
+	/**
+	 * @param string $detail continues the reason, which says that the store has another driver
+	 * @param string $move the remedy if the store cannot simply change its driver
+	 */
+	public static function ofDriver(string $store, string $detail, string $move): Report
+	{
+		$reason = "the driver of the cache store \"$store\" is not \"redislock\"$detail";
+		// Our driver has the same keys as Laravel's, unless a "servers" option sends them elsewhere.
+		if (config("cache.stores.$store.driver") !== 'redis' || config("cache.stores.$store.servers")) {
+			return self::untilLocksMove($reason, $move);
+		}
+		return self::because($reason, 'Both drivers use the same keys, so you can switch one server at a time (see '
+			. 'docs/laravel/cache-driver.md#switching-a-running-system). Set its driver to "redislock" in '
+			. 'config/cache.php');
 	}
 
 	public static function ofSudo(): Report

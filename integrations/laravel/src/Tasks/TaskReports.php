@@ -64,20 +64,24 @@ final class TaskReports
 	public static function ofJob(Job $job): ?Report
 	{
 		$command = self::ofStoreOfJobs() === null ? '' : (string) ($job->payload()['data']['command'] ?? '');
-		return !str_contains($command, 'Middleware\WithoutOverlapping"') ? null : TaskLease::untilLocksMove(
-			'the driver of the cache store "' . config('cache.default') . '" is not "redislock", and the '
-				. 'WithoutOverlapping middleware always uses that store',
+		return !str_contains($command, 'Middleware\WithoutOverlapping"') ? null : TaskLease::ofDriver(
+			self::storeOfJobs(),
+			', and the WithoutOverlapping middleware always uses that store',
 			'set CACHE_STORE to a store with that driver',
 		);
 	}
 
-	/** Laravel's WithoutOverlapping middleware uses the default store, and also works through a failover store. */
 	private static function ofStoreOfJobs(): ?Report
+	{
+		return TaskLease::ofStore(self::storeOfJobs());
+	}
+
+	/** Laravel's WithoutOverlapping middleware uses the default store, and also works through a failover store. */
+	private static function storeOfJobs(): string
 	{
 		$default = (string) config('cache.default');
 		$isFailover = config("cache.stores.$default.driver") === 'failover';
-		$store = $isFailover ? config("cache.stores.$default.stores.0") : $default;
-		return TaskLease::isOurs($store) ? null : TaskLease::ofStore(null);
+		return $isFailover ? (string) config("cache.stores.$default.stores.0") : $default;
 	}
 
 	private static function ofMutex(string $user, object $mutex): ?Report

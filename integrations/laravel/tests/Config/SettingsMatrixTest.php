@@ -350,7 +350,7 @@ final class SettingsMatrixTest extends DatabaseTestCase
 			$config,
 			fn ($test) => [$probe($test), self::under('WithoutOverlapping', $isShort)($test)],
 			[true, false],
-			self::LOG_ONLY . '#moving-the-locks). Then set CACHE_STORE to a store with that driver',
+			self::LOG_ONLY . 'always uses that store. Both drivers use the same keys',
 		];
 		// Laravel queues all listeners as one class, and all mailables and notifications as two others.
 		yield 'task_lease, WithoutOverlapping, after another job of the same class' => [
@@ -360,7 +360,7 @@ final class SettingsMatrixTest extends DatabaseTestCase
 				return [$probe($test), self::under('WithoutOverlapping', $isShort)($test)];
 			},
 			[true, false],
-			self::LOG_ONLY . '#moving-the-locks). Then set CACHE_STORE to a store with that driver',
+			self::LOG_ONLY . 'always uses that store. Both drivers use the same keys',
 		];
 		$config = $on + [
 			'cache.default' => 'failover',

@@ -125,7 +125,9 @@ final class DoctorTest extends ApplicationTestCase
 		yield 'servers' => [['redislock.servers' => 'redis://locks'], "{$stop}move it"];
 		yield 'a store' => [['redislock.fenced.store' => 'other'], "{$stop}set redislock.store"];
 		yield 'a shared database' => [["{$store}lock_connection" => 'cache'], 'move only the cache'];
-		yield 'task_lease, another store' => [$lease + ['cache.default' => 'stock'], "{$stop}set CACHE_STORE"];
+		yield 'task_lease, another store' => [$lease + ['cache.default' => 'array'], "{$stop}set CACHE_STORE"];
+		yield "task_lease, Laravel's driver with servers" =>
+			[$lease + ['cache.default' => 'stock', 'cache.stores.stock.servers' => 'redis://locks'], "{$stop}set"];
 		yield 'task_lease, a login' => [$lease + ['redislock.login' => 'time'], 'Remove redislock.login if'];
 		yield 'fence_by_prefix' => [["{$store}fence_by_prefix" => true], 'no longer find its earlier IDs'];
 		yield 'fence_connections' => [["{$store}fence_connections" => ['other']], 'along with the default connection'];
@@ -146,6 +148,18 @@ final class DoctorTest extends ApplicationTestCase
 		config(['cache.stores.dead' => null, ...$config]);
 		Cache::forgetDriver('redislock');
 		$this->assertStringContainsString($expected, $this->remediesOfDoctor());
+	}
+
+	public function testTaskLeaseOnlyNeedsAnotherDriverForARedisStore(): void
+	{
+		$this->useEnvironment('production');
+		config(['cache.stores.dead' => null, 'redislock.task_lease' => 30, 'cache.default' => 'stock']);
+		$remedies = $this->remediesOfDoctor();
+		$this->assertStringContainsString('Set its driver to "redislock" in config/cache.php', $remedies);
+		$this->assertStringNotContainsString('stop all workers', $remedies);
+		config(['cache.stores.stock.driver' => 'redislock']);
+		Cache::forgetDriver('stock');
+		$this->assertStringNotContainsString('task_lease', $this->remediesOfDoctor());
 	}
 
 	public function testTheRemediesForATaskKeepItsLockAndItsUser(): void
