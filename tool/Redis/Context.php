@@ -30,6 +30,9 @@ final class Context
 	private Masters $masters;
 	private ?Masters $lockMasters = null;
 
+	/** The console of the application in this folder. Null: there is none, or it has started the tool itself. */
+	public readonly ?string $console;
+
 	/** What to say when nothing is found, though the folder has an application that knows where its locks are; else "". */
 	public readonly string $hint;
 
@@ -47,14 +50,15 @@ final class Context
 		$this->keys = new Keys($this->prefix);
 		$told = $prefix ?? $arguments->value('servers') ?? $arguments->value('servers-file')
 			?? self::environment('REDISLOCK_SERVERS');
-		$console = $told !== null ? null : match (true) {
+		$this->console = match (true) {
+			getenv('REDISLOCK_CONSOLE') !== false => null,
 			is_dir('vendor/redislock/laravel') => 'php artisan',
 			is_dir('vendor/redislock/symfony') => 'php bin/console',
 			default => null,
 		};
-		$this->hint = $console === null
+		$this->hint = $this->console === null || $told !== null
 			? ''
-			: "\nTo use the Redis settings of the application in this folder, run: $console redislock ls";
+			: "\nTo use the Redis settings of the application in this folder, run: $this->console redislock ls";
 	}
 
 	/** @return non-empty-list<array<string, mixed>> the parsed DSNs */

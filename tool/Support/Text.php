@@ -109,7 +109,7 @@ final class Text
 		return match (true) {
 			$announced => 'yes',
 			$onQuorum => 'unknown',
-			default => 'no process',
+			default => 'no waiter',
 		};
 	}
 }

@@ -54,4 +54,4 @@ same(
 );
 done();
 --EXPECT--
-5 checks passed
+6 checks passed

@@ -1,5 +1,5 @@
 --TEST--
-The CLI never says that nobody waits, because it sees neither requeued jobs nor the waiters on a quorum
+The CLI only speaks of waiters, because it sees neither requeued jobs nor the waiters on a quorum
 --EXTENSIONS--
 redislock
 --SKIPIF--
@@ -16,9 +16,9 @@ function waiting(array $environment = []): array
 		$out = tool($words, $environment)['out'];
 		return preg_match($pattern, $out, $found) === 1 ? $found[1] : $out;
 	};
-	$cell = '/^job .*  (yes|no process|unknown|no)\b/m';
+	$cell = '/^job .*  (yes|no waiter|unknown|no)\b/m';
 	return [
-		$find('/^waiting +(.*) \(jobs that .* queue are counted separately, .*\)$/m', ['inspect', 'job']),
+		$find('/^waiting +(.*)$/m', ['inspect', 'job']),
 		$find($cell, ['ls', 'job']),
 		$find($cell, ['top', '--count', '1', '-i', '0.2', 'job']),
 	];
@@ -29,7 +29,11 @@ $environment = ['REDISLOCK_SERVERS' => $server->dsn(), 'REDISLOCK_PREFIX' => 'sh
 $client = $server->client('shop:');
 $lock = $client->lock('job', 600.0);
 $lock->acquire();
-same(array_fill(0, 3, 'no process'), waiting($environment), 'without a waiter');
+same(array_fill(0, 3, 'no waiter'), waiting($environment), 'without a waiter');
+mkdir("$server->dir/vendor/redislock/laravel", recursive: true);
+$inspect = fn (array $more) => tool(['inspect', 'job'], $more + $environment, folder: $server->dir)['out'];
+check(str_contains($inspect([]), '`php artisan redislock inspect` also counts'), "in an application's folder");
+check(str_ends_with($inspect(['REDISLOCK_CONSOLE' => 'REDISLOCK_PREFIX']), "no waiter\n"), 'through its console');
 $waiter = new Worker('(new RedisLock\Client($argument, "shop:"))->lock("job")->acquire(600.0);', $server->dsn());
 wait_until(fn () => $client->inspect('job')['waiters'], 'it waits');
 same(array_fill(0, 3, 'yes'), waiting($environment), 'with a waiter');
@@ -43,4 +47,4 @@ $held->acquire(20.0);
 same(array_fill(0, 3, 'unknown'), waiting($environment), 'on a quorum');
 done();
 --EXPECT--
-3 checks passed
+5 checks passed

@@ -69,7 +69,7 @@ final class ParkedSummary
 			}
 		}
 		$none = $this->counts === [] ? ': none' : ': only for other locks';
-		// The CLI has just said "no process" about the same locks.
+		// The CLI has just said "no waiter" about the same locks.
 		$heading = $this->subject . ($lines === [] ? $none : ', which wait without a process:');
 		return ['', $heading, ...$lines, ...$this->warnings()];
 	}
