@@ -39,7 +39,7 @@ final class ReferencePageTest extends ApplicationTestCase
 	{
 		$expected = [];
 		foreach (Artisan::all() as $name => $command) {
-			if (!str_starts_with($command::class, 'RedisLock\\')) {
+			if (!str_starts_with($command::class, 'RedisLock\\') || $command->isHidden()) {
 				continue;
 			}
 			$definition = $command->getNativeDefinition();
