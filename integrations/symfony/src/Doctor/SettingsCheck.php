@@ -49,7 +49,7 @@ final class SettingsCheck
 			$renewFor = $seconds['messenger.renew_for'];
 			$renewFor = $renewFor > 0.0 ? max($renewFor, $ttl) : 0.0;
 			$wait = $seconds['messenger.wait'];
-			$try(static fn () => new Requirement('redislock.messenger', $ttl, $wait, false, $renewFor));
+			$try(static fn () => new Requirement(['redislock.messenger'], $ttl, $wait, false, $renewFor));
 		}
 		return array_map(static fn (string $problem): Finding => new Finding(
 			'setting-invalid',

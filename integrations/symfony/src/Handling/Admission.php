@@ -10,7 +10,6 @@ use RedisLock\Common\Support\Holder;
 use RedisLock\Common\Support\Printable;
 use RedisLock\LockProvider;
 use RedisLock\Symfony\Locks\LockName;
-use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\RequeuedStamp;
 use RedisLock\Symfony\Requeueing\MessageLabel;
 use RedisLock\Symfony\Requeueing\Redelivery;
@@ -54,6 +53,8 @@ final class Admission
 		Envelope $envelope,
 		bool $isBehindMiddleware,
 	): Envelope {
+		$isList = count($required->names) > 1;
+		$required = $required->only($dispatch->busyLock());
 		$holder = Holder::find(($this->client)(), LockName::fit($required->name));
 		$context = self::context($required, $envelope, $holder);
 		// A sync:// transport would handle it again at once, deeper and deeper.
@@ -78,14 +79,14 @@ final class Admission
 				? ['the handler that dispatched this message', 'Route it to a queue, or give it another lock']
 				: ['another owner', 'Raise its wait option, catch this exception, or route the message to a queue'];
 			$why = "the message cannot be requeued because it is being handled synchronously. $remedy";
-			throw new LockHeldElsewhereException($required->name, $why, $owner);
+			throw $dispatch->explainBusyLock($why, $owner);
 		}
 		$left = $this->leaveToHolder($required, $envelope, $holder);
 		if ($left !== null) {
 			return $left;
 		}
 		$copy = self::limitCopies($dispatch, $envelope, $holder);
-		[$delay, $count] = $this->requeue->send($copy, $required->name, $isBehindMiddleware);
+		[$delay, $count] = $this->requeue->send($copy, $required->name, $isBehindMiddleware, $isList);
 		$this->logger?->info(
 			'Message {class}: lock "{lock}" is already held. The message was requeued with a delay of {delay_ms} ms '
 				. '(requeue {count}). Holder: {holder}.',
@@ -163,7 +164,7 @@ final class Admission
 	}
 
 	/** Whether the Scheduler's own worker handles the message, and has not passed it to a queue. */
-	private function isScheduledRun(Envelope $envelope): bool
+	public function isScheduledRun(Envelope $envelope): bool
 	{
 		return ScheduledRun::isScheduled($envelope) && !$this->requeue->isPossible($envelope);
 	}

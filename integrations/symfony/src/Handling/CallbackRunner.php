@@ -6,14 +6,13 @@ namespace RedisLock\Symfony\Handling;
 
 use Closure;
 use Psr\Log\LoggerInterface;
-use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Common\Support\Uninterrupted;
 use RedisLock\FailureException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Deferred\DeferredMessages;
+use RedisLock\Symfony\Messenger\Locked;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
-use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Requirements\Requirements;
@@ -45,40 +44,22 @@ final class CallbackRunner
 
 	/**
 	 * @param array<mixed> $names as the application has passed them
-	 * @param Closure(string, float): LockStamp $options returns the options for one name, with that wait
 	 * @param Closure(list<MessageLock>): mixed $callback gets one lock for each name
-	 * @param bool $areKept whether a bus's transaction keeps each lock until its commit, so that none can be given back
 	 */
-	public function run(
-		array $names,
-		float $wait,
-		Closure $options,
-		Closure $callback,
-		string $label,
-		bool $areKept,
-	): mixed {
-		$sorted = AllLocks::sorted($names);
-		$locks = [];
-		$whole = Work::ofCallback($callback, $label, $sorted);
-		$take = function (string $name, float $wait, Closure $next, bool $last) use ($options, $whole, &$locks): void {
-			// For the handler or the callback that calls run(), if there is one, and for the earlier locks of the list.
-			$this->checkpoints->beforeDispatch();
-			$required = $this->requirements->requirement($name, $options($name, $wait));
-			$work = $last ? $whole : Work::ofFurtherLocks($whole->label());
-			$handler = static function (MessageLock $lock) use ($next, &$locks): void {
-				$locks[$lock->name] = $lock;
-				$next();
-			};
-			$this->dispatches->run(null, false, fn (Dispatch $in) => $this->lock($in, $required, $work, $handler));
-		};
+	public function run(array $names, Locked $options, Closure $callback, string $label): mixed
+	{
+		$required = $this->requirements->requirement(array_values($names), $options);
 		$result = null;
 		// The result bypasses Locker, which would take a returned envelope for that of its message.
-		$underAll = static function () use ($names, $callback, &$locks, &$result): void {
-			$result = $callback(array_map(static fn (string $name) => $locks[$name], array_values($names)));
+		$handler = static function (Dispatch $dispatch) use ($callback, &$result): void {
+			$result = $callback($dispatch->listedLocks());
 		};
-		$all = new AllLocks($sorted, $take, static fn ($problem) => $problem instanceof LockHeldElsewhereException);
-		$run = static fn () => $areKept ? $all->runInOrder($wait, $underAll) : $all->run($wait, $underAll);
-		$this->deferMessagesOf($run, $label);
+		$steps = fn (Dispatch $in) => $this->lock($in, $required, Work::ofCallback($callback, $label), $handler);
+		$this->deferMessagesOf(function () use ($steps): void {
+			// For the handler or the callback that calls run(), if there is one.
+			$this->checkpoints->beforeDispatch();
+			$this->dispatches->run(null, false, $steps);
+		}, $label);
 		return $result;
 	}
 
@@ -115,27 +96,28 @@ final class CallbackRunner
 		}
 	}
 
-	/** @param Closure(MessageLock): void $handler */
+	/** @param Closure(Dispatch): void $handler */
 	private function lock(Dispatch $dispatch, Requirement $required, Work $work, Closure $handler): void
 	{
 		$locker = ($this->locker)();
 		try {
-			$held = Uninterrupted::run(static fn () => $locker->acquire($dispatch, $required, $work, $required->wait));
+			$acquire = static fn (): bool => $locker->acquire($dispatch, $required, $work, $required->wait);
+			$isHeld = Uninterrupted::run($acquire);
 		} catch (Throwable $failure) {
 			$dispatch->giveUpLock();
 			throw $failure;
 		}
-		if ($held === null) {
+		if (!$isHeld) {
 			$locker->reportWaitForOwnLock($dispatch, $required, $work);
-			$owner = $dispatch->isRunningUnder($required->name) ? 'the code that called run()' : 'another owner';
-			$context = Printable::context(['callback' => $work->label(), 'lock' => $required->name]);
+			$owner = $dispatch->isRunningUnder($dispatch->busyLock()) ? 'the code that called run()' : 'another owner';
+			$context = Printable::context(['callback' => $work->label(), 'lock' => $dispatch->busyLock()]);
 			$this->logger?->info('Callback {callback}: lock "{lock}" is already held.', $context);
-			throw new LockHeldElsewhereException($required->name, 'the callback has not run', $owner);
+			throw $dispatch->explainBusyLock('the callback has not run', $owner);
 		}
 		try {
-			$locker->run($dispatch, $required, $work, static fn () => $handler($held->lock));
+			$locker->run($dispatch, $required, $work, static fn () => $handler($dispatch));
 		} catch (LockHeldElsewhereException | FailureException $problem) {
-			if (!$dispatch->claim()?->hasWritten) {
+			if (!in_array(true, array_column($dispatch->claims(), 'hasWritten'), true)) {
 				throw $problem;
 			}
 			// Replace the inner lock's exception, because it tells the caller of run() that nothing has run.

@@ -56,7 +56,7 @@ final class Delivery
 		$dispatch->lockEarly(
 			$envelope->getMessage(),
 			$required,
-			fn (): ?HeldLock => $this->locker->acquire($dispatch, $required, $work, $required->wait),
+			fn (): bool => $this->locker->acquire($dispatch, $required, $work, $required->wait),
 			fn (): ?array => $this->writes?->readBeforeMiddleware($dispatch, $work),
 		);
 	}
@@ -92,7 +92,7 @@ final class Delivery
 	public function passOn(Dispatch $dispatch, Envelope $envelope, StackInterface $stack): Envelope
 	{
 		return $this->writes?->hasBatches()
-			? $this->writes->run($dispatch, Work::ofMessage($envelope), null, self::restOfBus($envelope, $stack))
+			? $this->writes->run($dispatch, Work::ofMessage($envelope), [], self::restOfBus($envelope, $stack))
 			: $stack->next()->handle($envelope, $stack);
 	}
 
@@ -106,24 +106,24 @@ final class Delivery
 		?ScheduledRun $waitingRun,
 	): Envelope {
 		try {
-			$left = $dispatch->held() === null ? $this->admission->beforeWait($required, $envelope) : null;
+			$left = $dispatch->held() === [] ? $this->admission->beforeWait($required, $envelope) : null;
 			if ($left !== null) {
 				return $left;
 			}
-			$held = $this->obtain($dispatch, $required, $envelope, $wait);
+			$isHeld = $this->obtain($dispatch, $required, $envelope, $wait, isWaitingRun: $waitingRun !== null);
 			$waitingRun?->skipIfDone();
 		} catch (Throwable $failure) {
 			return $this->postpone($dispatch, $required, $envelope, $failure);
 		}
 		// Of no use any more: it would only grow with each retry.
 		$envelope = $envelope->withoutAll(KeptLockStamp::class);
-		if ($held === null) {
+		if (!$isHeld) {
 			$this->admission->allowDuplicates($envelope);
 			$this->locker->reportWaitForOwnLock($dispatch, $required, Work::ofMessage($envelope));
 			return $this->admission->resolve($dispatch, $required, $envelope, $isBehindMiddleware);
 		}
 		try {
-			return $this->handle($dispatch, $required, $held, $envelope, $stack);
+			return $this->handle($dispatch, $required, $envelope, $stack);
 		} catch (Throwable $failure) {
 			if ($dispatch->mayHaveRun() || $envelope->last(ConsumedByWorkerStamp::class) === null) {
 				throw $failure;
@@ -132,20 +132,29 @@ final class Delivery
 		}
 	}
 
-	/** @return HeldLock|null null: somebody else holds the lock */
-	private function obtain(Dispatch $dispatch, Requirement $required, Envelope $envelope, float $wait): ?HeldLock
-	{
+	/** @return bool false: somebody else holds one of the locks */
+	private function obtain(
+		Dispatch $dispatch,
+		Requirement $required,
+		Envelope $envelope,
+		float $wait,
+		bool $isWaitingRun,
+	): bool {
 		// It has the lock already if it was locked early, or if a middleware repeats the rest of the bus. After an
 		// early refusal, a second attempt would wait again, and come after the middleware's reads.
-		if ($dispatch->confirmEarlyLock() || $dispatch->held() !== null) {
-			return $dispatch->held();
+		if ($dispatch->confirmEarlyLock() || $dispatch->held() !== []) {
+			return $dispatch->held() !== [];
 		}
 		// Without a database, it does not matter what has run before the lock.
 		if ($this->writes !== null && $dispatch->isTooLateFor($required)) {
 			$this->refuseLateLock($dispatch, $envelope);
 		}
 		$work = Work::ofMessage($envelope);
-		return Uninterrupted::run(fn (): ?HeldLock => $this->locker->acquire($dispatch, $required, $work, $wait));
+		// The first attempt of a scheduled run must not wait, because it would repeat the run of another server.
+		$mayTakeTurn = count($required->names) > 1 && $work->isInWorker()
+			&& ($isWaitingRun || !$this->admission->isScheduledRun($envelope));
+		$acquire = fn (): bool => $this->locker->acquire($dispatch, $required, $work, $wait, $mayTakeTurn);
+		return Uninterrupted::run($acquire);
 	}
 
 	/** It only warns a handler whose own message Messenger would delete after the exception. */
@@ -176,7 +185,7 @@ final class Delivery
 		bool $isFirst,
 	): void {
 		// This process cannot end the holder's work while it waits.
-		if ($dispatch->mayHaveRun() || $this->dispatches->holds($required->name)) {
+		if ($dispatch->mayHaveRun() || array_filter($required->names, $this->dispatches->holds(...)) !== []) {
 			throw $unsendable->getPrevious() ?? $unsendable;
 		}
 		if (!$isFirst) {
@@ -188,7 +197,7 @@ final class Delivery
 			'Message {class} cannot be requeued, so the worker waits for lock "{lock}": {problem}',
 			Printable::context([
 				'class' => $envelope->getMessage()::class,
-				'lock' => $required->name,
+				'lock' => $dispatch->busyLock() === '' ? $required->name : $dispatch->busyLock(),
 				'problem' => $unsendable->getMessage(),
 			]),
 		);
@@ -197,11 +206,10 @@ final class Delivery
 	private function handle(
 		Dispatch $dispatch,
 		Requirement $required,
-		HeldLock $held,
 		Envelope $envelope,
 		StackInterface $stack,
 	): Envelope {
-		$envelope = $this->withLock(MessageLabel::unmark($envelope), $held);
+		$envelope = $this->withLocks(MessageLabel::unmark($envelope), $dispatch->held(), $required);
 		$work = Work::ofMessage($envelope);
 		if (!$work->isInWorker()) {
 			$dispatch->logUnflushedAtEnd($this->notice?->watch($required->name));
@@ -209,20 +217,23 @@ final class Delivery
 		return $this->locker->run($dispatch, $required, $work, self::restOfBus($envelope, $stack));
 	}
 
-	private function withLock(Envelope $envelope, HeldLock $held): Envelope
+	/** @param array<HeldLock> $held by name */
+	private function withLocks(Envelope $envelope, array $held, Requirement $required): Envelope
 	{
 		$others = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
-		// The retry of sync:// dispatches the envelope of the failed attempt, which still has that attempt's lock.
-		$earlier = ($others[0] ?? null) instanceof MessageLock ? $this->messages[$others[0]] ?? null : null;
-		if ($earlier?->get() === $envelope->getMessage()) {
+		// The retry of sync:// dispatches the envelope of the failed attempt, which still has that attempt's locks.
+		$message = WeakReference::create($envelope->getMessage());
+		while (($others[0] ?? null) instanceof MessageLock && ($this->messages[$others[0]] ?? null) === $message) {
 			array_shift($others);
 		}
-		$this->messages[$held->lock] = WeakReference::create($envelope->getMessage());
+		foreach ($held as $one) {
+			$this->messages[$one->lock] = $message;
+		}
 		$acknowledge = $envelope->last(AckStamp::class);
 		if ($acknowledge !== null) {
 			$envelope = self::withAck($envelope, $this->dispatches->finishOnAck($held, $acknowledge));
 		}
-		$arguments = new HandlerArgumentsStamp([$held->lock, ...$others]);
+		$arguments = new HandlerArgumentsStamp([$held[$required->asListed[0]]->lock, ...$others]);
 		return $envelope->withoutAll(HandlerArgumentsStamp::class)->with($arguments);
 	}
 

@@ -32,6 +32,6 @@ final class EarlyLock
 			// A middleware may pass on a further message before its own.
 			return $message !== $this->message;
 		}
-		return $required->name === $this->required->name && $required == $this->required;
+		return $required->names === $this->required->names && $required == $this->required;
 	}
 }

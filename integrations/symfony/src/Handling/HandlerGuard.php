@@ -36,15 +36,13 @@ final class HandlerGuard
 
 	/**
 	 * @template T
+	 * @param non-empty-array<HeldLock> $locks all those of the work
 	 * @param Closure(): T $step the rest of the bus, or the callback
 	 * @return T
 	 */
-	public function run(HeldLock $held, Work $work, Closure $step): mixed
+	public function run(array $locks, Work $work, Closure $step): mixed
 	{
 		$grace = $work->isInWorker() && $this->retirement?->isPossible() ? $this->grace ?? INF : INF;
-		if ($grace < INF) {
-			$held->lock->expectInterruption();
-		}
 		$levels = $this->connections->transactionLevels();
 		$handled = null;
 		$problem = null;
@@ -53,18 +51,12 @@ final class HandlerGuard
 			$handled = [$step()];
 		};
 		try {
-			if (!$held->lock->mayGoOn()) {
-				$held->mutex->assertHeld();
-			}
-			if ($held->mutex->isHeld()) {
-				$held->mutex->guard($handler, $grace);
-			} else {
-				$handler();
-			}
+			self::guard($locks, $handler, $grace);
 		} catch (Throwable $problem) {
 			// Rethrown below, after the clean-up.
 		}
 
+		$held = self::findLost($locks);
 		$stopped = $held->lock->timesStopped() > 0;
 		// After a handler that has returned, the exception is guard()'s own, which does not know of rivals.
 		$lost = $stopped || ($handled === null && self::isLoss($problem))
@@ -85,6 +77,46 @@ final class HandlerGuard
 		}
 		// A loss that shows only after the handler has finished must not make it run again.
 		return $handled !== null ? $handled[0] : throw $problem ?? self::asLoss($held, null);
+	}
+
+	/** @param non-empty-array<HeldLock> $locks */
+	private static function guard(array $locks, Closure $work, float $grace): void
+	{
+		$held = array_pop($locks);
+		$handler = $locks === [] ? $work : static fn () => self::guard($locks, $work, $grace);
+		if ($grace < INF) {
+			$held->lock->expectInterruption();
+		}
+		if (!$held->lock->mayGoOn()) {
+			$held->mutex->assertHeld();
+		}
+		if ($held->mutex->isHeld()) {
+			$held->mutex->guard($handler, $grace);
+		} else {
+			$handler();
+		}
+	}
+
+	/**
+	 * Returns the lock whose loss has had the gravest effect on the work, or any lock if none was lost.
+	 *
+	 * @param non-empty-array<HeldLock> $locks
+	 */
+	private static function findLost(array $locks): HeldLock
+	{
+		$signs = count($locks) === 1 ? [] : [
+			static fn (HeldLock $held): bool => $held->mutex->wasInterrupted(),
+			static fn (HeldLock $held): bool => $held->lock->timesStopped() > 0,
+			static fn (HeldLock $held): bool => !$held->mutex->isHeld() && !$held->lock->mayGoOn(),
+		];
+		foreach ($signs as $shows) {
+			foreach ($locks as $held) {
+				if ($shows($held)) {
+					return $held;
+				}
+			}
+		}
+		return $locks[array_key_first($locks)];
 	}
 
 	/** An interruption can leave any state half changed. The worker still needs its connections to send the retry. */
@@ -108,9 +140,10 @@ final class HandlerGuard
 	/** A retry skips the message's handlers that returned, though one of them may have swallowed the exception. */
 	private static function wouldSkipWork(HeldLock $held, Throwable $problem): bool
 	{
+		$stops = array_sum(array_map(static fn ($lock): int => $lock->timesStopped(), $held->lock->all()));
 		return $problem instanceof HandlerFailedException
 			&& $problem->getEnvelope()->last(HandledStamp::class) !== null
-			&& $held->lock->timesStopped() > count(array_filter($problem->getWrappedExceptions(), self::isLoss(...)));
+			&& $stops > count(array_filter($problem->getWrappedExceptions(), self::isLoss(...)));
 	}
 
 	private static function isLoss(?Throwable $problem): bool

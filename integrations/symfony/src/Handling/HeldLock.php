@@ -5,6 +5,7 @@ namespace RedisLock\Symfony\Handling;
 
 use Closure;
 use RedisLock\Common\Retry\Reacquisition;
+use RedisLock\Common\Retry\Release;
 use RedisLock\GuardedMutex;
 use RedisLock\LockProvider;
 use RedisLock\Symfony\Config\Timeouts;
@@ -71,14 +72,15 @@ final class HeldLock
 		($this->onEnd)($this);
 	}
 
-	/** @throws \RedisLock\FailureException if Redis keeps failing */
-	public function release(bool $confirm = true): bool
+	/**
+	 * @param bool $isRepeat later work needs the lock, so wait for Redis even if another release has just given up
+	 * @throws \RedisLock\FailureException if Redis keeps failing
+	 */
+	public function release(bool $confirm = true, bool $isRepeat = false): bool
 	{
-		$release = fn (): bool => $this->minHold > 0.0
-			? $this->mutex->release(minHold: $this->reacquisition->minHold($this->minHold))
-			: $this->mutex->release($confirm);
-		$isHeld = $this->mutex->isHeld(...);
-		return Timeouts::retryAfterWork($this->client)->release($release, $isHeld(), $isHeld);
+		$minHold = $this->minHold > 0.0 ? $this->reacquisition->minHold($this->minHold) : 0.0;
+		$heldFor = $isRepeat ? 0.0 : $this->age() / 1e9;
+		return Release::run($this->mutex, Timeouts::retryAfterWork($this->client), $heldFor, $minHold, $confirm);
 	}
 
 	/** @throws \RedisLock\FailureException if Redis keeps failing */

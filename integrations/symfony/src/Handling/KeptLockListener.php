@@ -39,11 +39,11 @@ final class KeptLockListener implements EventSubscriberInterface
 
 	public function beforeRetry(WorkerMessageFailedEvent $event): void
 	{
-		$envelope = $event->getEnvelope();
-		$held = $this->keptLocks->of($envelope->getMessage());
-		$token = $held?->mutex->token();
-		if ($token !== null) {
-			$event->addStamps(new KeptLockStamp($held->lock->name, $token, (int) $held->mutex->fence()));
+		foreach ($this->keptLocks->of($event->getEnvelope()->getMessage()) as $held) {
+			$token = $held->mutex->token();
+			if ($token !== null) {
+				$event->addStamps(new KeptLockStamp($held->lock->name, $token, (int) $held->mutex->fence()));
+			}
 		}
 	}
 
@@ -51,14 +51,24 @@ final class KeptLockListener implements EventSubscriberInterface
 	{
 		$envelope = $event->getEnvelope();
 		$message = $envelope->getMessage();
-		$held = $this->keptLocks->of($message);
-		if ($held === null) {
-			return;
+		$delay = ($envelope->last(DelayStamp::class)?->getDelay() ?? 0) / 1000;
+		$failure = null;
+		foreach ($this->keptLocks->remove($message) as $held) {
+			$failure = $this->keep($held, $message, $delay, $failure);
 		}
-		$this->keptLocks->forget($message);
-		$until = ($envelope->last(DelayStamp::class)?->getDelay() ?? 0) / 1000;
+	}
+
+	/**
+	 * @param Throwable|null $earlier why another lock of the message was not renewed. Do not wait for Redis again then
+	 * @return Throwable|null why this lock was not renewed
+	 */
+	private function keep(HeldLock $held, object $message, float|int $until, ?Throwable $earlier): ?Throwable
+	{
 		$context = ['class' => $message::class, 'lock' => Printable::text($held->lock->name), 'delay_s' => $until];
 		try {
+			if ($earlier !== null) {
+				throw $earlier;
+			}
 			$kept = $held->renew(min(RedisLock::MAX_TTL, $until + max($held->ttl, self::LATE)));
 			// No longer this process's: its end must not give it back.
 			$held->mutex->isHeld() && $held->mutex->detach();
@@ -68,21 +78,24 @@ final class KeptLockListener implements EventSubscriberInterface
 				'Message {class}: the lease of lock "{lock}" could not be renewed for the retry in {delay_s} s: {problem}',
 				$context + ['problem' => Printable::text($failure->getMessage()), 'exception' => $failure],
 			);
-			return;
+			return $failure;
 		}
 		$this->logger?->info($kept
 			? 'Message {class}: lock "{lock}" is kept for the retry in {delay_s} s.'
 			: 'Message {class}: lock "{lock}" was lost before the retry.', $context);
+		return null;
 	}
 
 	public function afterRetry(WorkerMessageFailedEvent $event): void
 	{
 		$message = $event->getEnvelope()->getMessage();
-		$held = $this->keptLocks->of($message);
-		if ($held === null) {
-			return;
+		foreach ($this->keptLocks->remove($message) as $held) {
+			$this->release($held, $message);
 		}
-		$this->keptLocks->forget($message);
+	}
+
+	private function release(HeldLock $held, object $message): void
+	{
 		$context = ['class' => $message::class, 'lock' => Printable::text($held->lock->name)];
 		try {
 			$held->release();

@@ -12,7 +12,7 @@ use WeakMap;
  */
 final class KeptLocks
 {
-	/** @var WeakMap<object, HeldLock> */
+	/** @var WeakMap<object, list<HeldLock>> */
 	private WeakMap $locks;
 
 	public function __construct()
@@ -22,16 +22,20 @@ final class KeptLocks
 
 	public function keep(object $message, HeldLock $lock): void
 	{
-		$this->locks[$message] = $lock;
+		$this->locks[$message] = [...$this->of($message), $lock];
 	}
 
-	public function of(object $message): ?HeldLock
+	/** @return list<HeldLock> */
+	public function of(object $message): array
 	{
-		return $this->locks[$message] ?? null;
+		return $this->locks[$message] ?? [];
 	}
 
-	public function forget(object $message): void
+	/** @return list<HeldLock> */
+	public function remove(object $message): array
 	{
+		$locks = $this->of($message);
 		unset($this->locks[$message]);
+		return $locks;
 	}
 }

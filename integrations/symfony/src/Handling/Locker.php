@@ -7,6 +7,7 @@ namespace RedisLock\Symfony\Handling;
 use Closure;
 use LogicException;
 use Psr\Log\LoggerInterface;
+use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Retry\Cause;
 use RedisLock\Common\Retry\Reacquisition;
 use RedisLock\Common\Support\Capabilities;
@@ -18,16 +19,21 @@ use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Config\Timeouts;
 use RedisLock\Symfony\Locks\LockName;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
+use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\MessageLock;
+use RedisLock\Symfony\Requeueing\Turns;
 use RedisLock\Symfony\Requeueing\Waker;
+use RedisLock\Symfony\Requeueing\WokenStamp;
 use RedisLock\Symfony\Requirements\Requirement;
 use RedisLock\Symfony\Support\CheckpointRenewal;
+use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Throwable;
+use WeakReference;
 
 /**
- * Acquires, fences and releases a lock, for messages and run() alike. The Dispatch keeps the lock, and says when it
- * ends. Work without a lock does not need this class or its services, so it is only created for the first lock.
+ * Acquires, fences and releases locks, for messages and run() alike. The Dispatch keeps the locks, and says when they
+ * end. Work without a lock does not need this class or its services, so it is only created for the first lock.
  *
  * @internal
  */
@@ -37,6 +43,9 @@ final class Locker
 
 	/** @var array<array-key, HeldLock> those whose release has failed, by name, oldest first */
 	private array $unreleased = [];
+
+	/** Null until a message with a list has found a lock busy. */
+	private ?Turns $turns = null;
 
 	/** @param Closure(): LockProvider $client */
 	public function __construct(
@@ -53,12 +62,18 @@ final class Locker
 	}
 
 	/**
-	 * Gives the dispatch its lock and its claim. The caller must keep this step from being interrupted.
+	 * Gives the dispatch all its locks and claims, or none. The caller must keep this step from being interrupted.
 	 *
-	 * @return HeldLock|null null: somebody else holds the lock
+	 * @param bool $mayTakeTurn whether a list may wait beyond $wait if it would starve otherwise
+	 * @return bool false: somebody else holds the dispatch's busyLock()
 	 */
-	public function acquire(Dispatch $dispatch, Requirement $required, Work $work, float $wait): ?HeldLock
-	{
+	public function acquire(
+		Dispatch $dispatch,
+		Requirement $required,
+		Work $work,
+		float $wait,
+		bool $mayTakeTurn = false,
+	): bool {
 		if ($required->fenceWrites && $this->writes === null) {
 			throw new LogicException(
 				'fenceWrites needs the redislock bundle, DoctrineBundle, '
@@ -68,34 +83,40 @@ final class Locker
 		if ($required->fenceWrites) {
 			$this->readiness?->beforeLock($work);
 		}
-		// A middleware may dispatch a further message with the lock of its own.
-		$lender = $dispatch->lenderOf($required->name);
-		$held = $lender?->held() ?? $this->take($dispatch, $required, $work, $wait);
-		if ($held === null) {
-			return null;
+		$isHeld = count($required->names) === 1
+			? $this->hold($dispatch, $required, $work, $wait)
+			: $this->holdAll($dispatch, $required, $work, $wait, $mayTakeTurn);
+		if (!$isHeld) {
+			return false;
 		}
-		$dispatch->hold($held, isBorrowed: $lender !== null);
 		if ($required->fenceWrites) {
-			$claim = $dispatch->claim() ?? $lender?->claim() ?? $this->writes->claim($held);
-			if ($lender === null) {
-				$held->reacquisition->relyOn($this->writes->successorCheck($claim));
+			$claims = [];
+			foreach ($required->names as $name) {
+				$held = $dispatch->held()[$name];
+				$lender = $dispatch->lenderOf($name);
+				$claims[$name] = $dispatch->claims()[$name] ?? $lender?->claims()[$name] ?? $this->writes->claim($held);
+				if ($lender === null) {
+					$held->reacquisition->relyOn($this->writes->successorCheck($claims[$name]));
+				}
 			}
-			$dispatch->fence($claim, $dispatch->mayLockLate ? $this->writes->open($claim) : null);
-			$this->writes->refuseOldSnapshot($claim, $work);
+			$dispatch->fence($claims, $dispatch->mayLockLate ? $this->writes->open($claims) : null);
+			foreach ($claims as $claim) {
+				$this->writes->refuseOldSnapshot($claim, $work);
+			}
 		}
-		return $held;
+		return true;
 	}
 
 	/** Call it if the lock was not acquired. */
 	public function reportWaitForOwnLock(Dispatch $dispatch, Requirement $required, Work $work): void
 	{
-		if ($required->wait > 0.0 && $dispatch->isRunningUnder($required->name)) {
+		if ($required->wait > 0.0 && $dispatch->isRunningUnder($dispatch->busyLock())) {
 			Report::ofOwnLock($work->name())->log(fn (string $line) => $this->logger?->warning($line));
 		}
 	}
 
 	/**
-	 * Runs the work under the lock that the dispatch holds, with its writes fenced and with current data.
+	 * Runs the work under the locks that the dispatch holds, with its writes fenced and with current data.
 	 *
 	 * @template T
 	 * @param Closure(?AckStamp): T $handler as for FencedWrites::run()
@@ -103,16 +124,104 @@ final class Locker
 	 */
 	public function run(Dispatch $dispatch, Requirement $required, Work $work, Closure $handler): mixed
 	{
-		$held = $dispatch->held();
-		assert($held !== null);
-		$held->lock->useOnce($this->writes?->once);
-		$guarded = function (?AckStamp $stamp) use ($dispatch, $held, $work, $handler): mixed {
+		$locks = $dispatch->held() ?: throw new LogicException('The work has no lock.');
+		$all = count($locks) === 1 ? [] : array_map(WeakReference::create(...), array_column($locks, 'lock'));
+		foreach ($locks as $held) {
+			$held->lock->useOnce($this->writes?->once);
+			$held->lock->standFor($all);
+		}
+		$guarded = function (?AckStamp $stamp) use ($dispatch, $locks, $work, $handler): mixed {
 			$dispatch->beginWork();
-			return $this->guard->run($held, $work, static fn (): mixed => $handler($stamp));
+			return $this->guard->run($locks, $work, static fn (): mixed => $handler($stamp));
 		};
 		return $dispatch->runLocked($work->subject(), $required, fn (): mixed => $this->writes === null
 			? $guarded(null)
-			: $this->writes->run($dispatch, $work, $dispatch->claim(), $guarded));
+			: $this->writes->run($dispatch, $work, $dispatch->claims(), $guarded));
+	}
+
+	/** @param Requirement $required of one lock */
+	private function hold(Dispatch $dispatch, Requirement $required, Work $work, float $wait): bool
+	{
+		// A middleware may dispatch a further message with the lock of its own.
+		$lender = $dispatch->lenderOf($required->name);
+		$held = $lender?->held()[$required->name] ?? $this->take($dispatch, $required, $work, $wait);
+		if ($held === null) {
+			$dispatch->noteBusyLock($required->name);
+			return false;
+		}
+		$dispatch->hold($held, isBorrowed: $lender !== null);
+		return true;
+	}
+
+	private function holdAll(
+		Dispatch $dispatch,
+		Requirement $required,
+		Work $work,
+		float $wait,
+		bool $mayTakeTurn,
+	): bool {
+		if ($this->tryAll($dispatch, $required, $work, $wait)) {
+			return true;
+		}
+		if ($work->envelope === null) {
+			return false;
+		}
+		$this->leaveOthers($required, $work->envelope, $dispatch->busyLock());
+		$inTurn = fn (float $wait, float $end): ?string =>
+			$this->tryAll($dispatch, $required, $work, $wait, $end) ? null : $dispatch->busyLock();
+		$this->turns ??= new Turns($this->client);
+		return $mayTakeTurn && $this->turns->take($required, $work->envelope, $dispatch->busyLock(), $inTurn);
+	}
+
+	/** @param float|null $turnEnd until this time, by hrtime(), it keeps each lock while it waits for the next */
+	private function tryAll(
+		Dispatch $dispatch,
+		Requirement $required,
+		Work $work,
+		float $wait,
+		?float $turnEnd = null,
+	): bool {
+		$take = function (string $name, float $wait, Closure $next) use ($dispatch, $required, $work, $turnEnd): void {
+			$awaitsCommit = $dispatch->hasFinished($name);
+			$wait = max(0.0, min($wait, ($turnEnd ?? INF) - hrtime(true) / 1e9));
+			if (!$this->hold($dispatch, $required->only($name), $work, $wait)) {
+				throw new LockHeldElsewhereException($name, 'the work has not run');
+			}
+			try {
+				$next();
+			} catch (Throwable $problem) {
+				$dispatch->giveBack($name, $awaitsCommit);
+				throw $problem;
+			}
+		};
+		$all = new AllLocks($required->names, $take, static fn ($one) => $one instanceof LockHeldElsewhereException);
+		try {
+			if ($turnEnd === null) {
+				$all->run($wait, static fn () => null);
+			} else {
+				$all->runInOrder($wait, static fn () => null);
+			}
+			return true;
+		} catch (LockHeldElsewhereException) {
+			return false;
+		}
+	}
+
+	/** Gives up what a message has of its other locks, now that one of them is busy. It may not have asked for all. */
+	private function leaveOthers(Requirement $required, Envelope $envelope, string $busy): void
+	{
+		$client = ($this->client)();
+		foreach (array_diff($required->names, [$busy]) as $name) {
+			// The requeued copy forgets the locks that were kept for this retry, and would then wait for them.
+			$token = self::keptToken($client, $name, $envelope);
+			if ($token !== null) {
+				Timeouts::retry($client)->releaseToken($client, LockName::fit($name), $token);
+			}
+			// A release wakes only one message, so this one passes on the turn that it cannot use.
+			if ($token !== null || $envelope->last(WokenStamp::class) !== null) {
+				$this->waker?->noteRelease($name, 0.0, wasUsed: false);
+			}
+		}
 	}
 
 	private function take(Dispatch $dispatch, Requirement $required, Work $work, float $wait): ?HeldLock
@@ -147,13 +256,13 @@ final class Locker
 	{
 		$client = ($this->client)();
 		// A lock whose release has failed must not keep out this process's next message.
-		($this->unreleased[$required->name] ?? null)?->release();
+		($this->unreleased[$required->name] ?? null)?->release(isRepeat: true);
 		unset($this->unreleased[$required->name]);
 		$name = LockName::fit($required->name);
 		$renewFor = Capabilities::renews() ? $required->renewFor : 0.0;
 		$mutex = $client->lock($name, $required->ttl, renewFor: $renewFor, label: $work->label());
 		$previous?->reacquisition->end();
-		$token = $previous?->mutex->detach() ?? self::keptToken($client, $required, $work);
+		$token = $previous?->mutex->detach() ?? self::keptToken($client, $required->name, $work->envelope);
 		$fence = ($token === null ? null : self::takeOver($client, $mutex, $token))
 			?? Timeouts::retry($client)->acquire(static fn (float $rest) => $mutex->acquire($rest), $wait);
 		if ($fence === null) {
@@ -172,11 +281,16 @@ final class Locker
 		return new HeldLock($lock, $mutex, $required->ttl, $reacquisition, $client, $required->minHold, $release);
 	}
 
-	private static function keptToken(LockProvider $client, Requirement $required, Work $work): ?string
+	private static function keptToken(LockProvider $client, string $name, ?Envelope $envelope): ?string
 	{
-		$kept = $work->envelope?->last(KeptLockStamp::class);
-		$inspect = static fn (): array => $client->inspect(LockName::fit($required->name));
-		return $kept?->isFor($required->name) && Timeouts::retry($client)->call($inspect)['fence'] === $kept->fence
+		$stamps = $envelope?->all(KeptLockStamp::class) ?? [];
+		if ($stamps === []) {
+			return null;
+		}
+		$isOwn = static fn (KeptLockStamp $stamp): bool => $stamp->isFor($name);
+		$kept = array_reverse(array_filter($stamps, $isOwn))[0] ?? null;
+		$inspect = static fn (): array => $client->inspect(LockName::fit($name));
+		return $kept !== null && Timeouts::retry($client)->call($inspect)['fence'] === $kept->fence
 			? $kept->token
 			: null;
 	}
@@ -197,7 +311,7 @@ final class Locker
 		$held->isEnded = true;
 		$held->reacquisition->end();
 		// Also for a lock that is kept, because it is released if no retry follows.
-		$this->waker?->noteRelease($held->lock->name, $held->minHold - $held->age() / 1e9);
+		$this->waker?->noteRelease($held->lock->name, $held->minHold - $held->age() / 1e9, $held->hasFailed !== null);
 		$message = $held->keepFor;
 		// KeptLocks is a WeakMap, whose values must not refer to their keys.
 		$held->keepFor = null;

@@ -19,12 +19,10 @@ use Symfony\Component\Messenger\Stamp\NoAutoAckStamp;
  */
 final class Work
 {
-	/** @param list<string> $names the locks of a callback */
 	private function __construct(
 		public readonly ?Envelope $envelope,
 		public readonly ?Closure $callback = null,
 		private readonly string $label = '',
-		public readonly array $names = [],
 	) {
 	}
 
@@ -33,16 +31,9 @@ final class Work
 		return new self($envelope);
 	}
 
-	/** @param list<string> $names */
-	public static function ofCallback(Closure $callback, string $label, array $names): self
+	public static function ofCallback(Closure $callback, string $label): self
 	{
-		return new self(null, $callback, $label, $names);
-	}
-
-	/** For each lock of a callback's list but the last. */
-	public static function ofFurtherLocks(string $label): self
-	{
-		return new self(null, null, $label);
+		return new self(null, $callback, $label);
 	}
 
 	/** Whether a batch handler has only put the message aside, and acknowledges it later. */
@@ -57,12 +48,9 @@ final class Work
 		return $this->envelope?->getMessage() ?? $this;
 	}
 
-	/** The entities are only reloaded once all locks of a list are held, because a rival may change them until then. */
 	public function skipsReload(): bool
 	{
-		return $this->envelope === null
-			? $this->callback === null
-			: $this->envelope->last(SkipEntityReloadStamp::class) !== null;
+		return $this->envelope?->last(SkipEntityReloadStamp::class) !== null;
 	}
 
 	public function isInWorker(): bool

@@ -36,6 +36,12 @@ final class Backoff
 	public function delay(int $count): int
 	{
 		$most = min($this->maxDelay, max($this->minDelay, 0.001) * 2 ** min($count + 1, 40));
-		return random_int((int) ceil($this->minDelay * 1000), (int) ceil(max($most, $this->minDelay) * 1000));
+		return random_int($this->shortestDelay(), (int) ceil(max($most, $this->minDelay) * 1000));
+	}
+
+	/** In milliseconds. */
+	public function shortestDelay(): int
+	{
+		return (int) ceil($this->minDelay * 1000);
 	}
 }

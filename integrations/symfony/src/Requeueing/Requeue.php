@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Requeueing;
 
 use Psr\Container\ContainerInterface;
-use RedisLock\Common\Support\Printable;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\HandlerFailedException;
@@ -52,10 +51,11 @@ final class Requeue
 	/**
 	 * @param string|null $lock the busy lock. null: something has failed, which does not count towards the limit
 	 * @param bool $isBehindMiddleware a middleware of the application has yet to finish with the message
+	 * @param bool $isList the message needs further locks, so it may have to wait for each in turn
 	 * @return array{int, int} the delay in milliseconds, and how often the message has been requeued
 	 * @throws UnsendableException
 	 */
-	public function send(Envelope $envelope, ?string $lock, bool $isBehindMiddleware): array
+	public function send(Envelope $envelope, ?string $lock, bool $isBehindMiddleware, bool $isList = false): array
 	{
 		$counter = $lock === null ? RequeueCount::Failure : RequeueCount::Contention;
 		$count = $counter->of($envelope);
@@ -66,10 +66,9 @@ final class Requeue
 		$hasFailed = $envelope->last(SentToFailureTransportStamp::class) !== null;
 		if ($lock !== null && $this->limit !== null && $count >= $this->limit) {
 			if (!$hasFailed) {
-				$cause = new LockHeldElsewhereException($lock, 'the message will not be retried, because it was '
+				$cause = LockHeldElsewhereException::withName($lock, 'the message will not be retried, because it was '
 					. "requeued $count times, which is all that the setting redislock.messenger.limit allows");
-				$text = Printable::text("{$cause->getMessage()} The lock's name is \"$lock\".");
-				throw new UnrecoverableMessageHandlingException($text, 0, $cause);
+				throw new UnrecoverableMessageHandlingException($cause->getMessage(), 0, $cause);
 			}
 			// Messenger discards a message that fails for good in the failure transport.
 			$count = 0;
@@ -92,8 +91,10 @@ final class Requeue
 		if ($again->last(RedeliveryStamp::class) === null) {
 			$again = $again->with(new RedeliveryStamp(0));
 		}
+		// Let a list begin with the shortest delay, because a release wakes the message whose delay ends first.
+		$delay = $isList && $count === 0 ? $this->backoff->shortestDelay() : $this->backoff->delay($count);
 		// Always set a delay. Without one, AMQP publishes to the exchange, with the queue's name as the routing key.
-		$delay = max(1, $this->backoff->delay($count));
+		$delay = max(1, $delay);
 		$again = $counter->set($again, $count + 1)->with(new DelayStamp($delay));
 		if ($lock !== null) {
 			$again = $this->waker?->park($again, $lock, $transport, isPending: $isBehindMiddleware) ?? $again;

@@ -46,7 +46,7 @@ final class ScheduledRun
 		$schedule = $envelope->last(ScheduledStamp::class)?->messageContext->name;
 		$class = get_debug_type($envelope->getMessage());
 		// The task's ID and time are left out. They differ between servers with a callback trigger or with jitter.
-		$task = hash('xxh128', serialize([$schedule, $class, $required->name]));
+		$task = hash('xxh128', serialize([$schedule, $class, ...$required->names]));
 		return new self($client, $required, $class, "redislock:scheduled:$task");
 	}
 
@@ -54,7 +54,8 @@ final class ScheduledRun
 	public function skipIfDone(): void
 	{
 		if ($this->mark() > $this->markAtStart || $this->meetsMinimumHold()) {
-			throw new LockHeldElsewhereException($this->required->name, 'this run is skipped, or it would be repeated');
+			$why = 'this run is skipped, or it would be repeated';
+			throw LockHeldElsewhereException::withName($this->required->name, $why);
 		}
 	}
 
@@ -78,10 +79,14 @@ final class ScheduledRun
 	/** Whether the run has ended before this message was due. A holder without a label may be that run too. */
 	private function meetsMinimumHold(): bool
 	{
-		if ($this->required->minHold <= 0.0) {
-			return false;
-		}
-		$lock = $this->inspect(LockName::fit($this->required->name));
+		// Another task may share some of the locks.
+		$names = $this->required->names;
+		return $this->required->minHold > 0.0 && array_filter($names, $this->isLeftByRun(...)) === $names;
+	}
+
+	private function isLeftByRun(string $name): bool
+	{
+		$lock = $this->inspect(LockName::fit($name));
 		$holder = Holder::of($lock);
 		$class = explode(' ', $holder->label ?? '')[0];
 		return $lock['held'] && ($class === '' || ($class === $this->class && $holder?->isFinished));

@@ -89,10 +89,11 @@ final class StreamEntries implements EventSubscriberInterface
 	{
 		$name = 'redislock:entry:' . hash('xxh128', "$entry $required->name");
 		$client = ClientFactory::withoutFences(($this->client)());
-		$longest = $required->wait + max($required->ttl, $required->renewFor);
+		$wait = $required->wait * count($required->names);
+		$longest = $wait + max($required->ttl, $required->renewFor);
 		$reservation = Capabilities::renews()
 			? $client->lock($name, self::TTL, renewFor: min(self::TTL + $longest, \RedisLock::MAX_TTL))
-			: $client->lock($name, min(self::TTL + $required->wait + $required->ttl, \RedisLock::MAX_TTL));
+			: $client->lock($name, min(self::TTL + $wait + $required->ttl, \RedisLock::MAX_TTL));
 		if ($reservation->acquire() === null) {
 			return false;
 		}

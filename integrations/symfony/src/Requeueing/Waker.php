@@ -81,10 +81,15 @@ final class Waker
 		}
 	}
 
-	/** @param float $remainingHold seconds for which a minimum hold still keeps the lock */
-	public function noteRelease(string $lock, float $remainingHold): void
+	/**
+	 * @param float $remainingHold seconds for which a minimum hold still keeps the lock
+	 * @param bool $wasUsed false: no work has run under it, for example because another lock of its message was busy
+	 */
+	public function noteRelease(string $lock, float $remainingHold, bool $wasUsed): void
 	{
-		$this->freeRefusals = 0;
+		if ($wasUsed) {
+			$this->freeRefusals = 0;
+		}
 		$this->released[$lock] = microtime(true) + $remainingHold;
 		if (count($this->released) > self::MAX_RELEASES) {
 			unset($this->released[array_key_first($this->released)]);

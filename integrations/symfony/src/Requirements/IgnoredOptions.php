@@ -68,12 +68,31 @@ final class IgnoredOptions
 	{
 		$stamp = array_pop($stamps);
 		if ($stamp !== null) {
+			$this->refuseStampOnList($class);
 			$this->report($this->ofStamp($class, $stamps, $stamp), $mayRefuse && !$isQueued);
 		} elseif (!isset($this->passed[$class][(int) $isQueued][(int) $mayRefuse])) {
 			self::refuse(self::ofAttributes($class));
 			$this->report(self::ofVariables($class), $mayRefuse);
 			$this->report($this->ofClass($class), $mayRefuse && !$isQueued);
 			$this->passed[$class][(int) $isQueued][(int) $mayRefuse] = true;
+		}
+	}
+
+	/**
+	 * Call it for a message with a LockStamp. A queued one is refused too, because it would miss some of its locks.
+	 *
+	 * @param class-string $class
+	 */
+	public function refuseStampOnList(string $class): void
+	{
+		$stated = $this->stated[$class] ??= self::statedBy($class);
+		if (is_array(reset($stated)['name'] ?? null)) {
+			self::refuse([new Report(
+				'option-ignored',
+				"a LockStamp has one name, so it cannot replace the list in #[Locked] of $class",
+				'Dispatch the message without the stamp, and put its name and options into the attribute. If such '
+					. 'messages are already queued, let them finish before you give their class a list.',
+			)]);
 		}
 	}
 
@@ -113,11 +132,17 @@ final class IgnoredOptions
 		if (Attributes::of($class)[$nearest]->isRepeated()) {
 			yield new Report(
 				'option-ignored',
-				"$nearest has more than one #[Locked] attribute, but a message has only one lock",
-				'To hold several locks, remove the attributes, and pass their names to Fenced::run() in the handler.',
+				"$nearest has more than one #[Locked] attribute",
+				"For several locks, list their names in one attribute: #[Locked(['wallet:{from}', 'wallet:{to}'])].",
 			);
 		}
 		$name = $stated[$nearest]['name'] ?? null;
+		if (is_array($name) && !self::isListOfNames($name)) {
+			$what = "the array in #[Locked] on $nearest is not a list of whole names";
+			$remedy = "Each entry is a lock of its own, as in #[Locked(['wallet:{from}', 'wallet:{to}'], ttl: 60)]. "
+				. "If a method returns whole names, let it return all of them: #[Locked(['{lockNames}'])].";
+			yield new Report('option-ignored', $what, $remedy);
+		}
 		if ($name !== null && is_a($nearest, LockedMessage::class, true)) {
 			$what = "the name in #[Locked] on $nearest is ignored, because lockName() names the lock";
 			yield new Report('option-ignored', $what, 'Remove the name from the attribute.');
@@ -128,7 +153,7 @@ final class IgnoredOptions
 				yield new Report(
 					'option-ignored',
 					"$class does not take the lock that $other names, because only #[Locked] on $nearest counts",
-					"A message has one lock. Choose it with a #[Locked] attribute on $class.",
+					"Name the lock, or list both, in a #[Locked] attribute on $class.",
 				);
 			}
 		}
@@ -145,7 +170,7 @@ final class IgnoredOptions
 	{
 		$stated = is_a($class, LockedMessage::class, true) ? [] : self::statedBy($class);
 		$nearest = array_key_first($stated);
-		$name = (string) ($nearest === null ? '' : $stated[$nearest]['name'] ?? '');
+		$name = implode(' ', (array) ($nearest === null ? '' : $stated[$nearest]['name'] ?? ''));
 		preg_match_all('/\$(?|\{(\w+)\}|(\w+)(\??->\w+)?)/', $name, $variables, PREG_SET_ORDER);
 		// property_exists() does not see the private properties of a parent class.
 		$types = [$class, ...array_values(class_parents($class) ?: [])];
@@ -163,6 +188,13 @@ final class IgnoredOptions
 		}
 	}
 
+	/** @param array<mixed> $list ['wallet', '{id}'] looks like an ID of once(), but would not lock "wallet:7" */
+	private static function isListOfNames(array $list): bool
+	{
+		return $list !== [] && array_values(array_filter(array_filter($list, is_string(...)))) === $list
+			&& !(preg_grep('/^[^{:]*$/D', $list) && preg_grep('/^\{[^{}]*\}$/D', $list));
+	}
+
 	/**
 	 * @param class-string $class
 	 * @param list<LockStamp> $earlier
@@ -170,7 +202,7 @@ final class IgnoredOptions
 	 */
 	private function ofStamp(string $class, array $earlier, LockStamp $last): iterable
 	{
-		foreach ($this->dropped($this->stated[$class] ??= self::statedBy($class), self::givenIn($last)) as $option) {
+		foreach ($this->dropped($this->stated[$class], self::givenIn($last)) as $option) {
 			$what = "a LockStamp replaces #[Locked] on $class, so the attribute's option $option is ignored";
 			$remedy = in_array($option, self::OFF_BY_DEFAULT, true)
 				? "Repeat $option in the stamp. If these messages should not have it, give them a class of their own."
@@ -183,7 +215,8 @@ final class IgnoredOptions
 				yield new Report(
 					'option-ignored',
 					"$class has LockStamps for different locks, but only the last one is taken",
-					'A message has one lock. To replace a stamp, remove the earlier one with Envelope::withoutAll().',
+					'For several locks, list them in #[Locked]. To replace a stamp, remove the earlier one with '
+						. 'Envelope::withoutAll().',
 				);
 			}
 			foreach ($this->dropped([self::givenIn($stamp)], self::givenIn($last)) as $option) {
@@ -245,7 +278,8 @@ final class IgnoredOptions
 			} catch (Throwable) {
 				// An attribute that is replaced need not be valid.
 			}
-			return array_filter($options, is_scalar(...));
+			$list = is_array($options['name'] ?? null) ? ['name' => $options['name']] : [];
+			return $list + array_filter($options, is_scalar(...));
 		}, Attributes::of($class));
 	}
 

@@ -5,18 +5,26 @@ namespace RedisLock\Symfony\Requirements;
 
 use LogicException;
 use RedisLock;
+use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Printable;
 
 /**
- * The lock that one message needs.
+ * The locks that one message or callback needs.
  *
  * @internal
  */
 final class Requirement
 {
+	/** @var non-empty-list<string> in the order in which they are taken, without repetitions */
+	public readonly array $names;
+
+	/** The first of those, which stands for the message where any of its locks will do. */
+	public readonly string $name;
+
+	/** @param list<mixed> $asListed the names in the order in which the handler gets their locks */
 	public function __construct(
-		public readonly string $name,
+		public readonly array $asListed,
 		public readonly float $ttl,
 		public readonly float $wait,
 		public readonly bool $keepForRetry,
@@ -25,7 +33,9 @@ final class Requirement
 		public readonly bool $dropIfHeld = false,
 		public readonly bool $fenceWrites = false,
 	) {
-		if ($name === '') {
+		$this->names = count($asListed) === 1 && is_string($asListed[0]) ? $asListed : AllLocks::sorted($asListed);
+		$this->name = $this->names[0];
+		if ($this->name === '') {
 			throw new LogicException('The lock name must not be empty.');
 		}
 		if (!Capabilities::hasLocks()) {
@@ -44,6 +54,21 @@ final class Requirement
 		if (!($wait >= 0.0 && $wait <= RedisLock::MAX_WAIT)) {
 			$this->refuse('wait option', $wait, sprintf('0 to %d', RedisLock::MAX_WAIT));
 		}
+	}
+
+	/** Returns the same options for one of the locks. */
+	public function only(string $name): self
+	{
+		return $this->asListed === [$name] ? $this : new self(
+			[$name],
+			$this->ttl,
+			$this->wait,
+			$this->keepForRetry,
+			$this->renewFor,
+			$this->minHold,
+			$this->dropIfHeld,
+			$this->fenceWrites,
+		);
 	}
 
 	private function refuse(string $what, float|string $value, string $range): never

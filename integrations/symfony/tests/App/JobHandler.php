@@ -14,6 +14,7 @@ use Symfony\Component\Messenger\MessageBusInterface;
 #[AsMessageHandler(handles: Message\Job::class)]
 #[AsMessageHandler(handles: Message\KeptJob::class)]
 #[AsMessageHandler(handles: Message\ShortJob::class)]
+#[AsMessageHandler(handles: Message\ListJob::class)]
 #[AsMessageHandler(handles: Message\NamedJob::class)]
 #[AsMessageHandler(handles: Message\PlainJob::class)]
 #[AsMessageHandler(handles: Message\SyncJob::class)]

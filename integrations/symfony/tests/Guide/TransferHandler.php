@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Tests\Guide;
 
 use Doctrine\ORM\EntityManagerInterface;
-use RedisLock\Symfony\Fenced;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Tests\Fence\Webhook\Entity\Wallet;
 use Symfony\Component\Messenger\Attribute\AsMessageHandler;
@@ -14,16 +13,16 @@ use Symfony\Component\Messenger\Attribute\AsMessageHandler;
 #[AsMessageHandler]
 final class TransferHandler
 {
-	public function __construct(private readonly Fenced $fenced, private readonly EntityManagerInterface $entities)
+	public function __construct(private readonly EntityManagerInterface $entities)
 	{
 	}
 
-	public function __invoke(Transfer $message): void
+	public function __invoke(Transfer $message, MessageLock $lock): void
 	{
 		if ($message->from === $message->to || $message->cents < 1) {
 			throw new \InvalidArgumentException('This is not a transfer');
 		}
-		$move = function () use ($message) {
+		$lock->once(['transfer', $message->id], function () use ($message) {
 			$source = $this->entities->find(Wallet::class, $message->from);
 			$target = $this->entities->find(Wallet::class, $message->to);
 			if ($source === null || $target === null || $source->cents < $message->cents) {
@@ -31,10 +30,6 @@ final class TransferHandler
 			}
 			$source->cents -= $message->cents;
 			$target->cents += $message->cents;
-		};
-		$this->fenced->run(
-			["wallet:$message->from", "wallet:$message->to"],
-			fn (MessageLock $lock) => $lock->once(['transfer', $message->id], $move),
-		);
+		});
 	}
 }

@@ -9,6 +9,7 @@ use JsonSerializable;
 use PHPUnit\Framework\Attributes\TestWith;
 use PHPUnit\Framework\TestCase;
 use Psr\Log\NullLogger;
+use RedisLock\Symfony\Messenger\Locked;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
@@ -100,6 +101,24 @@ final class HandlerArgumentsTest extends TestCase
 		$stamp = new HandlerArgumentsStamp(['a', 'named' => 'b']);
 		$this->assertSame(['a b'], self::dispatch([$without], $stamp));
 		$this->assertSame(['arguments a b', 'a b'], self::dispatch([$with, $without], $stamp));
+	}
+
+	public function testEachHandlerGetsAsManyLocksOfAListAsItAsksFor(): void
+	{
+		$handlers = [
+			'extra' => fn ($message, string $extra) => $extra,
+			'y extra' => fn ($message, $lock, string $extra) => "$lock->name $extra",
+			'y x extra' => fn ($message, MessageLock $a, MessageLock $b, string $extra) => "$a->name $b->name $extra",
+		];
+		$all = ['y x y' => fn ($message, MessageLock ...$locks) => implode(' ', array_column($locks, 'name'))];
+		$message = new #[Locked(['y', 'x', 'y'])] class () {
+		};
+		foreach ([$handlers, ...array_chunk($handlers, 1, true), $all] as $chosen) {
+			ListedHandlers::$handlers = array_values($chosen);
+			$stamps = $chosen === $all ? [] : [new HandlerArgumentsStamp(['extra'])];
+			$results = self::$kernel->getContainer()->get('bus')->dispatch($message, $stamps)->all(HandledStamp::class);
+			$this->assertSame(array_keys($chosen), array_map(fn ($stamp) => $stamp->getResult(), $results));
+		}
 	}
 
 	/** Since 8.2, sync:// retries like this. The lock that a sender passes on is an argument like any other. */

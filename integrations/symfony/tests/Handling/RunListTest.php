@@ -174,6 +174,21 @@ final class RunListTest extends FenceTestCase
 		}
 	}
 
+	public function testEachLockOfTheCallbackStandsForAllOfThem(): void
+	{
+		$client = $this->start();
+		$rival = $client->lock('b', 600);
+		$work = function (MessageLock $a, MessageLock $b) use ($client, $rival): void {
+			$client->forceRelease('b');
+			$rival->acquire();
+			$b->renew();
+			$this->assertFalse($a->isHeld());
+			$a->checkpoint();
+			$this->fail('The callback has gone on.');
+		};
+		$this->assertInstanceOf(LostException::class, $this->failureOf(fn () => $this->locked(['a', 'b'], $work)));
+	}
+
 	public function testABadListIsRefusedBeforeAnyLock(): void
 	{
 		$client = $this->start();

@@ -7,7 +7,7 @@ use Closure;
 use RedisLock\Symfony\Messenger\MessageLock;
 
 /** A message that carries its work, and the handler of such messages. */
-final class Task
+class Task
 {
 	public function __construct(private readonly Closure $work)
 	{

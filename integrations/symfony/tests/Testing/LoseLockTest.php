@@ -19,6 +19,7 @@ use RedisLock\Symfony\Testing\InteractsWithLocks;
 use RedisLock\Symfony\Tests\Fence\App\CounterPage;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\Kernel;
+use RedisLock\Symfony\Tests\Fence\App\ListWork;
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Tests\Support\Environment;
@@ -58,6 +59,16 @@ final class LoseLockTest extends KernelTestCase
 		yield 'doctrine_transaction, DAMA' => ['pgsql', ['middleware' => ['doctrine_transaction'], 'dama' => true]];
 		yield 'SQLite in memory' => ['memory', []];
 		yield 'Redis' => ['sqlite', ['redislock' => []]];
+	}
+
+	public function testEachLockOfAMessageCanBeLost(): void
+	{
+		$this->start('sqlite');
+		$bus = self::getContainer()->get('messenger.default_bus');
+		$handle = static fn () => $bus->dispatch(new ListWork(self::add(...)), [new ReceivedStamp('async')]);
+		$this->assertSame([null, null], [$this->loseLock('a', $handle), $this->loseLock('b', $handle)]);
+		$handle();
+		$this->assertSame(1, self::counter());
 	}
 
 	#[DataProvider('setUps')]

@@ -23,6 +23,7 @@ const PARTS = [
 	'fence_by_prefix' => '1.2.0',
 	'once' => '1.3.0',
 	'skipped_event' => '1.6.1',
+	'symfony_list' => '3.1.0',
 ];
 
 function check_stored(string $part, Version $writer, Version $reader): void

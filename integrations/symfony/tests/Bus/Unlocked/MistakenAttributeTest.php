@@ -12,6 +12,7 @@ use RedisLock\Symfony\Messenger\Locked;
 use RedisLock\Symfony\Messenger\LockedMessage;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Messenger\RequeuedStamp;
+use RedisLock\Symfony\Requirements\IgnoredOptions;
 use RedisLock\Symfony\Requirements\Requirements;
 use RedisLock\Symfony\Tests\Support\Log;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
@@ -40,6 +41,8 @@ final class MistakenAttributeTest extends TestCase
 			}, '$owner'],
 			[new #[Locked('wallet:$secret')] class extends Payout {
 			}, '$secret'],
+			[new #[Locked(['ledger', 'wallet:$wallet'])] class extends Payout {
+			}, '$wallet'],
 			[new ByParent(), '$wallet'],
 		];
 	}
@@ -50,6 +53,23 @@ final class MistakenAttributeTest extends TestCase
 		$this->expectException(LogicException::class);
 		$this->expectExceptionMessage("contains $variable, which PHP does not replace");
 		(new Requirements(60.0, 0.0))->of(new Envelope($message));
+	}
+
+	public function testAnArrayMustListWholeNames(): void
+	{
+		$messages = [
+			new #[Locked([])] class extends Payout {
+			},
+			new #[Locked(['wallet', '{wallet}'])] class extends Payout {
+			},
+			new #[Locked(['wallet:{wallet}', 60])] class extends Payout {
+			},
+			new #[Locked(['name' => 'wallet:{wallet}'])] class extends Payout {
+			},
+		];
+		foreach ($messages as $message) {
+			$this->assertCount(1, [...IgnoredOptions::ofAttributes($message::class)]);
+		}
 	}
 
 	public function testCorrectAttributesStillWork(): void
@@ -78,7 +98,7 @@ final class MistakenAttributeTest extends TestCase
 	}
 
 	#[TestWith([WithVariable::class, 'in braces'])]
-	#[TestWith([WithTwo::class, 'pass their names to Fenced::run()'])]
+	#[TestWith([WithTwo::class, 'list their names in one attribute'])]
 	public function testTheContainerDoesNotCompile(string $class, string $remedy): void
 	{
 		$this->expectException(LogicException::class);

@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\Tests\Fence\App;
 
-final class BatchWork
+class BatchWork
 {
 	public function __construct(public readonly Work $work)
 	{

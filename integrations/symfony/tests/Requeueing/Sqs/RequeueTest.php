@@ -14,6 +14,7 @@ use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\RequeuedStamp;
 use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Tests\Requeueing\Wake\ListTask;
 use RedisLock\Symfony\Tests\Support\Redis;
 use stdClass;
 use Symfony\Component\DependencyInjection\ServiceLocator;
@@ -113,6 +114,18 @@ final class RequeueTest extends TestCase
 		// As AddFifoStampMiddleware does, if it is listed before the lock.
 		$this->deliver($queue, $queue, stamps: [$fifo]);
 		$this->assertSame([1, ['customer-7', 'customer-7']], [count($queue->queue), array_values($queue->groups)]);
+	}
+
+	public function testAListIsRequeuedForItsBusyLock(): void
+	{
+		Redis::shared()->command('FLUSHALL');
+		$queue = new AmazonSqsTransport(false);
+		$queue->store(new Envelope(new ListTask('list')));
+		Redis::shared()->command('SET', 'b', 'somebody else');
+		$this->deliver($queue, $queue);
+		Redis::shared()->command('DEL', 'b');
+		$this->deliver($queue, $queue);
+		$this->assertSame([['requeued b', 'handled'], 1, []], [$this->outcomes, $this->runs, $queue->queue]);
 	}
 
 	private static function message(StampInterface ...$stamps): Envelope

@@ -9,6 +9,7 @@ use DomainException;
 use Fiber;
 use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
+use RedisLock\Client;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Stop\Task;
@@ -103,18 +104,30 @@ final class ScheduledMessageTest extends WaitingTestCase
 		$this->assertSame([true, true], [$late->isTerminated(), $dropped->isTerminated()]);
 	}
 
+	public function testARunWithAListIsOnlySkippedAfterOneWithTheSameList(): void
+	{
+		$this->due(0, ['report', 'shop:1']);
+		$this->due(1, ['report', 'shop:1']);
+		$other = $this->due(1, ['report', 'shop:2']);
+		$this->assertSame(['0 runs', '1 skips'], $this->events);
+		self::server(0)->get(Client::class)->forceRelease('report');
+		$other->resume();
+		$this->assertSame(['0 runs', '1 skips', '1 runs'], $this->events);
+	}
+
 	/** Starts a server's Scheduler worker at the moment when its task is due. */
 	private function due(
 		int $server,
-		LockStamp $lock = new LockStamp('report'),
+		LockStamp|array $lock = new LockStamp('report'),
 		?Closure $work = null,
 		string $schedule = 'default',
 		?string $via = null,
 	): Fiber {
-		$message = new Envelope(new Task(function () use ($server, $work): void {
+		$run = function () use ($server, $work): void {
 			$this->events[] = "$server runs";
 			$work?->__invoke();
-		}), [$lock]);
+		};
+		$message = is_array($lock) ? new HeldListTask($run, $lock) : new Envelope(new Task($run), [$lock]);
 		$message = $via === null ? $message : new RedispatchMessage($message, $via);
 		$messages = new CallbackMessageProvider(static fn (): array => [$message]);
 		$tasks = (new Schedule())->add(RecurringMessage::every('1 hour', $messages));

@@ -7,7 +7,9 @@ namespace RedisLock\Symfony\Tests\Requeueing\Wake;
 use Cluster;
 use PHPUnit\Framework\Attributes\Group;
 use RedisLock\Client;
+use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Support\Redis;
+use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
 
 require_once __DIR__ . '/../../../../../tests/php/include/cluster.inc';
 
@@ -41,5 +43,16 @@ final class WakeDeploymentTest extends WakeTestCase
 		$app->send('holder');
 		$app->consume();
 		$this->assertEqualsCanonicalizing(['holder', 'A', 'B'], $app->probe->handled);
+
+		// The lock "a" has just refused messages, so the list keeps it for a while before it is requeued.
+		$app->probe->handled = [];
+		$rival = $this->hold('b');
+		$app->service('messenger.default_bus')->dispatch(new ListTask('list'), [new TransportNamesStamp('php')]);
+		$app->consume();
+		$this->assertSame([[], false], [$app->probe->handled, $app->service(Client::class)->inspect('a')['held']]);
+		$rival->release();
+		$app->send('holder', 'php', new LockStamp('b'));
+		$app->consume();
+		$this->assertSame(['holder', 'list'], $app->probe->handled);
 	}
 }
