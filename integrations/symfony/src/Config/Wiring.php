@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Config;
 
 /**
- * What the application's container shows about the use of the bundle. AuditPass collects it.
+ * What the application's container shows about the use of the bundle. WiringPass collects it.
  *
  * @internal
  */

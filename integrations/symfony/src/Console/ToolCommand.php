@@ -9,9 +9,10 @@ use RedisLock\Common\Console\ToolHelp;
 use RedisLock\Common\Console\ToolProcess;
 use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\Dsn;
-use RedisLock\Symfony\Doctor\Audit;
+use RedisLock\Symfony\Doctor\CommandWarnings;
 use RedisLock\Symfony\Doctor\DoctorOptions;
 use RedisLock\Symfony\Doctor\Findings;
+use RedisLock\Symfony\Doctor\ServerCheck;
 use RuntimeException;
 use Symfony\Component\Console\Attribute\AsCommand;
 use Symfony\Component\Console\Command\Command;
@@ -34,7 +35,8 @@ final class ToolCommand extends Command
 		#[\SensitiveParameter] private readonly string|array|null $dsn,
 		private readonly ?string $prefix,
 		private readonly ?Findings $findings = null,
-		private readonly ?Audit $audit = null,
+		private readonly ?CommandWarnings $warnings = null,
+		private readonly ?ServerCheck $serverCheck = null,
 		private readonly ?DoctorOptions $doctor = null,
 		private readonly ?ParkedCount $parked = null,
 	) {
@@ -68,7 +70,7 @@ final class ToolCommand extends Command
 		$command = DoctorInput::command($words);
 		$environment = $this->environment($command === 'doctor');
 		if (DoctorInput::runsOnApplicationLocks($words)) {
-			$this->audit?->beforeRun();
+			$this->warnings?->beforeRun();
 		}
 		if ($command === 'doctor') {
 			$words = $this->doctor?->withTtl($words) ?? $words;
@@ -93,7 +95,7 @@ final class ToolCommand extends Command
 		// Also what php.ini says: without this variable the tool would send its user here.
 		$servers = implode(',', $dsn->servers) ?: ini_get('redislock.servers') ?: null;
 		// doctor can still check the server of framework.lock. For `run`, a guess could take another lock.
-		$own = $servers === null && $forDoctor ? $this->audit?->servers->ownDsns()[0] ?? null : null;
+		$own = $servers === null && $forDoctor ? $this->serverCheck?->ownDsns()[0] ?? null : null;
 		if ($own !== null) {
 			$dsn = Dsn::parse($own);
 			$servers = implode(',', $dsn->servers);

@@ -5,11 +5,13 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\DependencyInjection;
 
 use ReflectionParameter;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Definition;
+use Symfony\Component\DependencyInjection\Reference;
 
 /**
- * Reaches an argument of our own services by its name. A late pass cannot use Definition's own methods for that,
- * because Symfony has already turned the names into positions.
+ * Reaches an argument of our own services by its name. Definition's methods need the key under which the argument is
+ * stored, which changes when Symfony turns the names into positions.
  *
  * @internal
  */
@@ -24,6 +26,15 @@ final class Arguments
 	public static function replace(Definition $service, string $name, mixed $value): void
 	{
 		$service->replaceArgument(self::keyOf($service, $name), $value);
+	}
+
+	/** Turns the argument into a reference if it is the ID of a service. */
+	public static function referToService(ContainerBuilder $container, string $id, string $name): void
+	{
+		$value = self::get($container->getDefinition($id), $name);
+		if (is_string($value) && $container->has($value)) {
+			self::replace($container->getDefinition($id), $name, new Reference($value));
+		}
 	}
 
 	private static function keyOf(Definition $service, string $name): int|string

@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\DependencyInjection;
 
 use RedisLock\Client;
 use RedisLock\Symfony\Config\ClientFactory;
+use Symfony\Component\DependencyInjection\ChildDefinition;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Definition;
 
@@ -22,7 +23,7 @@ final class ClientService
 
 	private const POSITIONS = ['servers' => 0, 'prefix' => 1];
 
-	private readonly Definition $definition;
+	public readonly Definition $definition;
 
 	public function __construct(ContainerBuilder $container)
 	{
@@ -32,6 +33,14 @@ final class ClientService
 	public function isReplaced(): bool
 	{
 		return $this->definition->getFactory() !== [ClientFactory::class, 'create'];
+	}
+
+	/** Whether the container would call the constructor of Client. A parent definition may have a factory. */
+	public function callsConstructor(): bool
+	{
+		return $this->definition->getFactory() === null && !$this->definition instanceof ChildDefinition
+			&& !$this->definition->isSynthetic()
+			&& in_array($this->definition->getClass(), [null, Client::class], true);
 	}
 
 	/** Whether the container may answer each request for the service with another client, such as a tenant's. */

@@ -44,7 +44,7 @@ final class ConnectionsPass implements CompilerPassInterface
 				$references[] = new Reference($id, ContainerBuilder::IGNORE_ON_UNINITIALIZED_REFERENCE);
 			}
 		}
-		$container->getDefinition(Connections::class)->setArgument(0, new IteratorArgument($references));
+		$container->getDefinition(Connections::class)->setArgument('$services', new IteratorArgument($references));
 	}
 
 	/** The Waker cannot ask the transports: they may be decorated, and some connect when they are created. */
@@ -61,7 +61,7 @@ final class ConnectionsPass implements CompilerPassInterface
 				->setArguments([new Reference('doctrine'), ...array_slice($transport->getArguments(), 0, 2)]);
 			$queues[$tags[0]['alias'] ?? $id] = new ServiceClosureArgument(new Reference(".redislock.queue.$id"));
 		}
-		$container->getDefinition(Waker::class)->replaceArgument(1, $queues);
+		Arguments::replace($container->getDefinition(Waker::class), 'queues', $queues);
 		if ($container->hasDefinition(ToolCommand::class)) {
 			$parked = new Definition(ParkedCount::class, [$queues]);
 			$container->getDefinition(ToolCommand::class)->setArgument('$parked', $parked);

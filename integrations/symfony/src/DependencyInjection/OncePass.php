@@ -31,15 +31,15 @@ final class OncePass implements CompilerPassInterface
 		self::allowSkippingDeduplication($container);
 		$databases = $container->getDefinition(Databases::class);
 		if (self::isUsed($container)) {
-			$databases->replaceArgument(2, true);
+			Arguments::replace($databases, 'areConfigured', true);
 		} elseif (!$container->hasDefinition(FencedWrites::class)) {
 			return;
 		}
 		foreach (array_keys((array) $container->getParameter('doctrine.connections')) as $name) {
 			$middleware = new Definition(DbalMiddleware::class, [new Definition(Checkpoints::class)]);
-			$isListed = in_array($name, $databases->getArgument(1), true);
+			$isListed = in_array($name, Arguments::get($databases, 'names'), true);
 			if ($isListed) {
-				$middleware->addMethodCall('allowFencing', [$name, $databases->getArgument(4)]);
+				$middleware->addMethodCall('allowFencing', [$name, Arguments::get($databases, 'unfencedTables')]);
 			}
 			// On a connection that is not listed, the middleware only detects the writes that once() refuses.
 			if (!$container->has($isListed ? "redislock.fenced_writes.$name" : DbalMiddleware::class)) {

@@ -5,37 +5,23 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Doctor;
 
 use Closure;
-use Psr\Log\LoggerInterface;
-use Psr\Log\NullLogger;
 use RedisLock\Client;
-use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Report;
 use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\ConfigReports;
 use RedisLock\Symfony\Config\Settings;
 use RedisLock\Symfony\Config\Wiring;
-use RedisLock\Symfony\Messenger\LockedMessage;
-use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Requirements\Attributes;
 use RedisLock\Symfony\Requirements\Requirements;
-use Symfony\Component\Console\Event\ConsoleCommandEvent;
-use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Throwable;
 
 /**
- * Collects the reports of what the bundle does not apply. It logs them during a deployment and when a worker starts,
- * and gives them to doctor. No report connects to a server or fails a command.
+ * Collects the reports of what the bundle does not apply. No report connects to a server or fails a command.
  *
  * @internal
  */
 final class Audit
 {
-	/** A warning from every command would make cron send mail. */
-	private const COMMANDS = ['cache:clear', 'cache:warmup', 'messenger:consume'];
-
-	public readonly ServerCheck $servers;
 	private readonly ConfigReports $config;
-	private bool $hasCheckedClient = false;
 
 	/**
 	 * @param Closure(): object $client
@@ -46,66 +32,28 @@ final class Audit
 		private readonly Wiring $wiring,
 		private readonly Closure $client,
 		private readonly ?Closure $requirements,
-		private readonly LoggerInterface $logger,
 	) {
 		$this->config = new ConfigReports($settings, $wiring);
-		$this->servers = new ServerCheck($settings, $wiring, $client);
 	}
 
-	/** The factory behind the proxy. Monolog only chooses the channel for a logger that is an argument. */
-	public static function logger(?LoggerInterface $logger): LoggerInterface
+	/** @return list<Report> */
+	public function forDeployment(): array
 	{
-		return $logger ?? new NullLogger();
+		$isProduction = !$this->wiring->isDebug && $this->settings->dsn() !== 'in-memory';
+		return self::collect($this->checks($isProduction));
 	}
 
-	public function onCommand(ConsoleCommandEvent $event): void
+	/** @return list<Report> */
+	public function forFirstLock(): array
 	{
-		$command = $event->getCommand();
-		if ($command === null) {
-			return;
-		}
-		if (in_array($command->getName(), self::COMMANDS, true)) {
-			$isProduction = !$this->wiring->isDebug && $this->settings->dsn() !== 'in-memory';
-			$this->log(self::collect($this->checks($isProduction)));
-		}
+		return self::collect([fn (): array => $this->ofClient(false), $this->config->ofDsnOptions(...)]);
 	}
 
-	/** A worker that cannot lock must not start, or it would fetch every message in vain. */
-	public function onWorkerStart(): void
-	{
-		Capabilities::checkVersion();
-		$this->servers->refuseWorker();
-	}
-
-	/** Only for an application without the middleware, because its container cannot know of stamps and subclasses. */
-	public function onMessage(WorkerMessageReceivedEvent $event): void
-	{
-		$message = $event->getEnvelope()->getMessage();
-		$isLocked = $event->getEnvelope()->last(LockStamp::class) !== null || $message instanceof LockedMessage
-			|| Attributes::of($message::class) !== [];
-		if ($isLocked && !$this->wiring->locksMessages) {
-			$this->log([ConfigReports::unlocked($message::class)]);
-		}
-	}
-
-	/** The bundle's services get the client through this method, when they are about to take a lock. */
-	public function client(): object
-	{
-		if ($this->hasCheckedClient) {
-			return ($this->client)();
-		}
-		Capabilities::checkVersion();
-		$client = ($this->client)();
-		$this->hasCheckedClient = true;
-		$this->log(self::collect([fn (): array => $this->ofClient(false), $this->config->ofDsnOptions(...)]));
-		return $client;
-	}
-
-	/** For `bin/console redislock run`, whose lock should be the application's. */
-	public function beforeRun(): void
+	/** @return array<Report> for `bin/console redislock run`, whose lock should be the application's */
+	public function forRun(): array
 	{
 		$isAboutRun = static fn (Report $report): bool => $report->id !== 'setting-ignored';
-		$this->log(array_filter(self::collect([fn (): array => $this->ofClient(true)]), $isAboutRun));
+		return array_filter(self::collect([fn (): array => $this->ofClient(true)]), $isAboutRun);
 	}
 
 	/** @return list<Finding> */
@@ -122,14 +70,6 @@ final class Audit
 			);
 		}
 		return array_values(array_column($findings, null, 'what'));
-	}
-
-	/** @param array<Report> $reports */
-	private function log(array $reports): void
-	{
-		foreach ($reports as $report) {
-			$report->log($this->logger->warning(...));
-		}
 	}
 
 	/**

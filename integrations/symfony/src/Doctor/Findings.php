@@ -17,6 +17,7 @@ final class Findings
 {
 	/** @param FailureTransports|null $failureTransports null: the application's workers need no failure transport */
 	public function __construct(
+		private readonly ServerCheck $servers,
 		private readonly SettingsCheck $settings,
 		private readonly Audit $audit,
 		private readonly ?Databases $databases,
@@ -28,7 +29,7 @@ final class Findings
 	public function all(): array
 	{
 		return [
-			...$this->audit->servers->findings(),
+			...$this->servers->findings(),
 			...$this->settings->findings(),
 			...$this->audit->findings(),
 			...($this->failureTransports?->findings() ?? []),

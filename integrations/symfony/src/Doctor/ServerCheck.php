@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Doctor;
 
 use Closure;
 use RedisLock\Client;
+use RedisLock\Common\Support\Capabilities;
 use RedisLock\Internal;
 use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\ClientFactory;
@@ -16,7 +17,8 @@ use RedisLock\Symfony\LockStore;
 use Throwable;
 
 /**
- * Asks the clients that the application uses whether they would refuse every lock. It connects to no server.
+ * Finds out whether a client of the application would refuse every lock. It connects to no server. doctor asks the
+ * Client service, whereas a worker asks a stand-in.
  *
  * @internal
  */
@@ -35,9 +37,13 @@ final class ServerCheck
 	) {
 	}
 
-	/** Each handler that takes a lock would fail, and without a failure transport, its message would be deleted. */
-	public function refuseWorker(): void
+	/**
+	 * Keeps a worker that cannot lock from starting. Each handler that takes a lock would fail, perhaps after a first
+	 * step that its retries repeat. Without a failure transport, its message would then be deleted.
+	 */
+	public function onWorkerStart(): void
 	{
+		Capabilities::checkVersion();
 		$client = $this->refusingClient($this->usesClient() ? [$this->standIn(...)] : []);
 		if ($client !== null) {
 			throw new \Error(self::hasServer($client)
@@ -74,8 +80,9 @@ final class ServerCheck
 	}
 
 	/**
-	 * Returns a client that leaves the same arguments to php.ini as the Client service. Do not build that service, or
-	 * resolve its arguments: they may depend on the first message's tenant, and the container would keep them.
+	 * Returns a client that leaves the same arguments to php.ini as the Client service. For the bundle's own service,
+	 * this reads redislock.dsn, and the container keeps the value of its variable. It resolves no other argument, and
+	 * never builds the service, because those may depend on the first message's tenant.
 	 */
 	private function standIn(): object
 	{

@@ -89,7 +89,7 @@ require_once __DIR__ . '/../../../pdo/tests/Reliances/Wildcards.php';
  *   Classes, ids and first arguments of pools, connections, the HTTP client and transport factories.
  *   On a change: RelianceTest.
  *
- * LockStorePass, DoctrineTransportFactory
+ * LockStorePass, SemaphoreStorePass, DoctrineTransportFactory
  *   The factories of the lock and semaphore stores; the option check_delayed_interval.
  *   On a change: Symfony refuses the DSN or the option.
  *

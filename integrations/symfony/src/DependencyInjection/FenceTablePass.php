@@ -1,0 +1,50 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\DependencyInjection;
+
+use RedisLock\Symfony\Config\FailureTransports;
+use RedisLock\Symfony\Config\Wiring;
+use RedisLock\Symfony\Doctor\Findings;
+use RedisLock\Symfony\Handling\Readiness;
+use RedisLock\Symfony\Once;
+use RedisLock\Symfony\Writes\Databases;
+use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+use Symfony\Component\DependencyInjection\Reference;
+
+/**
+ * Makes the fence table a requirement of an application that uses it. An application that only uses Symfony's own locks
+ * must not notice that writes are fenced by default. This pass runs after WiringPass.
+ *
+ * @internal
+ */
+final class FenceTablePass implements CompilerPassInterface
+{
+	/** The parameter that is true if fence_writes is not set. */
+	public const BY_DEFAULT = '.redislock.fences_by_default';
+
+	public function process(ContainerBuilder $container): void
+	{
+		if (!$container->hasDefinition(Wiring::class)) {
+			return;
+		}
+		$takesLocks = Arguments::get($container->getDefinition(Wiring::class), 'takesLocks');
+		if (!$takesLocks && !ApplicationServices::isUsed($container, Once::class)) {
+			return;
+		}
+		if ($container->getParameter(self::BY_DEFAULT) && $container->hasDefinition(Databases::class)) {
+			// This adds the table to Doctrine's schema.
+			Arguments::replace($container->getDefinition(Databases::class), 'areConfigured', true);
+		}
+		if ($container->hasDefinition(Readiness::class)) {
+			// This makes each worker check for the table when it starts.
+			Arguments::replace($container->getDefinition(Readiness::class), 'isNeeded', true);
+			if ($container->hasDefinition(Findings::class)) {
+				$transports = new Reference(FailureTransports::class);
+				Arguments::replace($container->getDefinition(Findings::class), 'failureTransports', $transports);
+			}
+		}
+	}
+}

@@ -1,0 +1,26 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\DependencyInjection;
+
+use RedisLock\Client;
+use RedisLock\Symfony\Config\ClientFactory;
+use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
+use Symfony\Component\DependencyInjection\ContainerBuilder;
+
+/**
+ * Lets ClientFactory construct a Client service that the application defines, because the stores need its arguments.
+ *
+ * @internal
+ */
+final class OwnClientPass implements CompilerPassInterface
+{
+	public function process(ContainerBuilder $container): void
+	{
+		$client = $container->hasDefinition(Client::class) ? new ClientService($container) : null;
+		if ($client?->callsConstructor()) {
+			$client->definition->setFactory([ClientFactory::class, 'construct']);
+		}
+	}
+}
