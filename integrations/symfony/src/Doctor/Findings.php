@@ -6,6 +6,7 @@ namespace RedisLock\Symfony\Doctor;
 
 use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Config\FailureTransports;
+use RedisLock\Symfony\Config\Wiring;
 use RedisLock\Symfony\Writes\Databases;
 
 /**
@@ -20,6 +21,7 @@ final class Findings
 		private readonly ServerCheck $servers,
 		private readonly SettingsCheck $settings,
 		private readonly Audit $audit,
+		private readonly Wiring $wiring,
 		private readonly ?Databases $databases,
 		private readonly ?FailureTransports $failureTransports = null,
 	) {
@@ -33,7 +35,13 @@ final class Findings
 			...$this->settings->findings(),
 			...$this->audit->findings(),
 			...($this->failureTransports?->findings() ?? []),
-			...($this->databases?->findings() ?? []),
+			...array_filter($this->databases?->findings() ?? [], $this->concernsApplication(...)),
 		];
+	}
+
+	/** An application that only uses Symfony's own locks needs no fence table, so it gets no hint to create one. */
+	private function concernsApplication(Finding $finding): bool
+	{
+		return $this->wiring->takesLocks || $finding->severity !== 'hint' || $finding->id !== 'fence-table-missing';
 	}
 }
