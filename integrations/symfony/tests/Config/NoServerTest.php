@@ -146,7 +146,7 @@ final class NoServerTest extends TestCase
 		$resources = new Settings([Redis::shared()->dsn]);
 		$wiring = new Wiring($resources, false, false, false, true, [], false, false, ['servers', 'prefix']);
 		$check = new ServerCheck(new Settings([]), $wiring, static fn (): Client => new Client());
-		$check->refuseWorker();
+		$check->onWorkerStart();
 		$this->assertSame([], $check->findings());
 	}
 }

@@ -10,6 +10,7 @@ use RedisLock\Common\Console\ClientSettings;
 use RedisLock\Common\Support\Report;
 use RedisLock\Pdo\Console\Finding;
 use RedisLock\Symfony\Doctor\Audit;
+use RedisLock\Symfony\Doctor\CommandWarnings;
 use RedisLock\Symfony\Doctor\DoctorOptions;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Tests\Bus\Unlocked\Kernel;
@@ -88,7 +89,8 @@ final class Scene
 	/** A setting of the client that has taken that lock. */
 	public function clientSetting(string $name): string
 	{
-		$client = (fn () => (fn () => $this->client())->call($this->store))->call($this->lock());
+		$lock = $this->lock();
+		$client = (fn () => (fn () => $this->client($lock->key()))->call($this->store))->call($lock);
 		return ClientSettings::of($client)[$name];
 	}
 
@@ -188,6 +190,7 @@ final class Scene
 			'bus' => 'messenger.default_bus',
 			'queue' => 'messenger.transport.queue',
 			'audit' => Audit::class,
+			'warnings' => CommandWarnings::class,
 			'doctor' => DoctorOptions::class,
 		];
 		if (isset($config['redislock']['session'])) {

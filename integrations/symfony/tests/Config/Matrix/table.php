@@ -105,7 +105,7 @@ $variable = fn (string $value, Closure $action) => function (Scene $scene) use (
 };
 $command = fn (mixed $command) => fn (Scene $scene) => $scene->command($command);
 $warmUp = $command('cache:warmup');
-$run = fn (Scene $scene) => $scene->services->get('audit')->beforeRun();
+$run = fn (Scene $scene) => $scene->services->get('warnings')->beforeRun();
 $timeouts = fn (Scene $scene) => $scene->services->get('doctor')->environment()['REDISLOCK_TIMEOUTS'] ?? null;
 $ttlOption = fn (string ...$words) => fn ($scene) => $scene->services->get('doctor')->withTtl(['doctor', ...$words]);
 $stall = function (Scene $scene) {
