@@ -22,6 +22,7 @@ final class Findings
 		private readonly SettingsCheck $settings,
 		private readonly Audit $audit,
 		private readonly Wiring $wiring,
+		private readonly bool $fencesByDefault,
 		private readonly ?Databases $databases,
 		private readonly ?FailureTransports $failureTransports = null,
 	) {
@@ -39,9 +40,13 @@ final class Findings
 		];
 	}
 
-	/** An application that only uses Symfony's own locks needs no fence table, so it gets no hint to create one. */
+	/**
+	 * An application that only uses Symfony's own locks needs no fence table, so it gets no hint to create one. Keep
+	 * the hint if fence_writes is set, because no worker then looks for the table before a fenced handler begins.
+	 */
 	private function concernsApplication(Finding $finding): bool
 	{
-		return $this->wiring->takesLocks || $finding->severity !== 'hint' || $finding->id !== 'fence-table-missing';
+		$isHintToCreate = $finding->severity === 'hint' && $finding->id === 'fence-table-missing';
+		return !$isHintToCreate || $this->wiring->takesLocks || !$this->fencesByDefault;
 	}
 }
