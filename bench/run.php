@@ -207,6 +207,9 @@ function measure_network(): void
 				$rows[$row++][] = $library === $first ? us($shown[$library]) : $ratio;
 			}
 		}
+		if ($ms === 0) {
+			Headlines::$seconds['local lock'] = $shown;
+		}
 		if ($ms === 1 && OPTIONS['write']) {
 			Headlines::$seconds['lock'] = $shown;
 			$milliseconds = static fn (string $library) => $shown[$library] * 1e3;

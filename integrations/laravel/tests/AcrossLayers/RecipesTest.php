@@ -9,6 +9,7 @@ use LogicException;
 use RedisLock\Client;
 use RedisLock\Laravel\Tests\Recipes\Shop\Reserve;
 use RedisLock\Laravel\Tests\Recipes\Shop\Transfer;
+use RedisLock\Laravel\Tests\Recipes\Shop\Withdraw;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Pdo\FenceGuard;
 use RedisLock\Pdo\StaleFenceException;
@@ -65,6 +66,17 @@ final class RecipesTest extends DatabaseTestCase
 	{
 		$this->expectException(LogicException::class);
 		lockUntilCommit('room:7');
+	}
+
+	public function testTheWithdrawalOfTheReadmeIsBookedOnce(): void
+	{
+		$this->openWallets();
+		dispatch_sync(new Withdraw('W-1', 1, 60));
+		dispatch_sync(new Withdraw('W-1', 1, 60));
+		foreach ([60, -5] as $cents) {
+			$this->assertThrows(static fn () => dispatch_sync(new Withdraw('W-2', 1, $cents)), \RuntimeException::class);
+		}
+		$this->assertSame([40, 100], $this->balances());
 	}
 
 	public function testATransferHoldsBothLocksInOneOrder(): void

@@ -1,0 +1,15 @@
+<?php
+
+declare(strict_types=1);
+
+namespace RedisLock\Symfony\Tests\Guide;
+
+use RedisLock\Symfony\Messenger\Locked;
+
+#[Locked('wallet:{wallet}')]
+final class Withdraw
+{
+	public function __construct(public string $number, public int $wallet, public int $cents)
+	{
+	}
+}
