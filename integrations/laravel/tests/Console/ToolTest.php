@@ -147,6 +147,16 @@ final class ToolTest extends ApplicationTestCase
 		$this->assertSame(0, $this->redis()->exists($this->key('a'), $this->key('b')));
 	}
 
+	public function testDoctorWithAColonNamesTheRightCommand(): void
+	{
+		$wrong = $this->artisanProcess('redislock:doctor', '--strict');
+		$this->assertSame(2, $wrong->wait());
+		$this->assertStringContainsString('php artisan redislock doctor', $wrong->output());
+		$right = $this->phpProcess(__DIR__ . '/../Support/subcommands.php', 'redislock', 'doctor', '--json');
+		$right->wait();
+		$this->assertArrayHasKey('findings', json_decode($right->output(), true) ?? [], $right->output());
+	}
+
 	#[Group('installed')]
 	public function testRunSurvivesTheDeletionOfItsRelease(): void
 	{
