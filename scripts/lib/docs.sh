@@ -86,9 +86,8 @@ find_stock_files() {
 	printf '%s\n' "$folder"
 }
 
-name_system_in_use() {
-	local name="docs: the procedures on a system in use" options stock promtool
-	wanted "$name" || return 0
+try_system_in_use() {
+	local options stock promtool
 	need php-fpm has_fpm
 	need systemd command -v systemd-analyze
 	need python3-pkg-resources /usr/bin/python3 -c 'import pkg_resources'
@@ -96,10 +95,10 @@ name_system_in_use() {
 	need php-mysql php_has pdo_mysql
 	need zip command -v zip
 	install_missing
-	stock=$(find_stock_files) || { fail "$name" "cannot get Debian's packages"; return; }
-	promtool=$(find_promtool) || { fail "$name" "there is no promtool"; return; }
+	stock=$(find_stock_files) || return
+	promtool=$(find_promtool) || return
 	mapfile -t options < <(php_options "$so")
-	program "$name" "$root/integrations/pdo/with-database" pgsql -- \
+	"$root/integrations/pdo/with-database" pgsql -- \
 		env "TEST_PHP_EXTRA_ARGS=${options[*]@Q}" "TEST_STOCK=$stock" "TEST_PROMTOOL=$promtool" "$(php_binary)" "${options[@]}" \
 		-d extension=pdo_pgsql -d extension=mysqlnd -d extension=pdo_mysql "$root/tests/system/docs/in_use/run.php" "$root/docs"
 }

@@ -31,6 +31,7 @@ define_part packages 'integrations scenarios' \
 define_part faults   scenarios 'fenced writes under faults$|, stalls$|on Galera$|^MySQL: '
 define_part runtimes 'integrations scenarios' '^(the reload|tenants) with |under (Horizon|Octane)$|on RabbitMQ$|^recovery: |on a system in use$'
 define_part manual   scenarios "^the manual's own Composer commands: "
+define_part checkout scenarios '^the checkout at each step, '
 define_part fence    scenarios '^(the fence|lost locks): '
 for database in pgsql mariadb mysql sqlite; do
 	define_part "withdrawals-$database" scenarios "^once\(\): withdrawals under faults, $database$"
