@@ -12,6 +12,9 @@ use RedisLock\Pdo\Table\RawConnection;
 /**
  * Tries the fence table with a write that changes no row.
  *
+ * If Laravel has not connected yet, the probe opens and closes a session of its own, because the job may still change
+ * the connection's settings.
+ *
  * @internal
  */
 final class TableProbe

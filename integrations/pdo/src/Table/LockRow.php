@@ -14,6 +14,13 @@ use RedisLock\Pdo\Dialect\TenantTag;
  * The statements for such a holder have a short form, which costs much less. If the short check passes, the result is
  * that of the long form. If it fails, only the long form can tell a successor from another tenant.
  *
+ * A tenant's claim in its own transaction first tries the short form, which only raises a row with its own tag, and
+ * then checks for exactly its token. MySQL and SQLite do the same for the check at the commit. On PostgreSQL, that
+ * check always has the long form, because a failed statement would abort the job's transaction.
+ *
+ * Once the long form has succeeded where the short one failed, as it does after another tag or none, the connection
+ * only uses the long form. PostgreSQL logs that one failure.
+ *
  * @internal
  */
 final class LockRow

@@ -12,6 +12,11 @@ use RedisLock\Pdo\Sql\Sql;
  * The replica to which a proxy sends a connection's reads. It applies commits in order, so once it has a holder's
  * claim, it also has everything that the earlier holders wrote.
  *
+ * Each claim, including FenceGuard::claim(), therefore waits until an ordinary read can see it. A claim inside a
+ * caller's transaction does not wait, because by default Pgpool-II sends the rest of a transaction to the primary after
+ * a write. Each statement is sent separately, and our own queries about the transaction get Pgpool-II's comment against
+ * load balancing.
+ *
  * @internal
  */
 final class Replica
