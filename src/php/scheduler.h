@@ -1,4 +1,9 @@
-/* RedisLock::setScheduler(): offers a RedisLock\Scheduler to the core, wherever PHP can switch fibers. */
+/*
+ * RedisLock::setScheduler(): offers a RedisLock\Scheduler to the core, wherever PHP can switch fibers.
+ *
+ * PHP cannot switch fibers in a signal handler, in a destructor before PHP 8.4, in a fiber that is being destroyed,
+ * after a fatal error, and outside a fiber during shutdown. A wait in those places blocks the whole process.
+ */
 #ifndef PHP_REDISLOCK_SCHEDULER_H
 #define PHP_REDISLOCK_SCHEDULER_H
 

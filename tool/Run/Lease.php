@@ -9,7 +9,15 @@ use RedisLock\Tool\Redis\Failure;
 use RedisLock\Tool\Support\Stop;
 use RedisLock\Tool\Support\Text;
 
-/** The lock of `run`. The extension's thread renews it. */
+/**
+ * The lock of `run`. The extension's thread renews it.
+ *
+ * After Redis has lost the lock, this class looks for another holder. An older copy of our own lock, from a replica or
+ * a snapshot, does not count as one. The job is also terminated if we cannot tell:
+ * - Redis has no record of the lock, and has evicted keys since it started, or does not answer INFO.
+ * - The job's fencing token is ahead of Redis's clock, as after raise-fence. Tokens follow that clock, so another
+ *   holder would have left no trace.
+ */
 final class Lease
 {
 	private \RedisLock $lock;

@@ -8,6 +8,9 @@ namespace RedisLock\Polyfill;
  * A clock that nobody sets, and that keeps running while the machine is suspended, as a lease in Redis does. hrtime()
  * stops during that time, and the wall clock shows it as a jump.
  *
+ * If the polyfill cannot read /proc/uptime, it takes a clock that was set forward for a suspended machine. It may then
+ * report a lock as lost too early.
+ *
  * @internal
  */
 final class Clock

@@ -16,6 +16,8 @@ use ValueError;
 /**
  * What a session has in Redis: its lock, the count of its waiters, and a mark that it was destroyed.
  *
+ * With maxWaiters, only requests that were already waiting retry while Redis is down. New ones fail immediately.
+ *
  * @internal
  */
 final class SessionLock

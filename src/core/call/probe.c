@@ -1,6 +1,9 @@
 /*
  * When a server is silent, all fibers that need it share one probe, and suspend until it is answered. If each fiber
  * sent its own command, each in turn would block the loop for a whole timeout.
+ *
+ * If one fiber finds that Redis refuses connections, or that a quorum has no majority, the fibers whose wait has ended
+ * get a ConnectionException or QuorumException without sending a command.
  */
 #include "rl_call_private.h"
 #include "rl_scheduler.h"

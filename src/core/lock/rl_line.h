@@ -1,6 +1,13 @@
 /*
  * Under a scheduler, the fibers of a thread that wait for one lock form a line. Only the first fiber talks to Redis, so
  * the whole line needs one connection, and other processes do not have to wait behind all of its fibers.
+ *
+ * A call without a wait bypasses the line, and so does the last try of a fiber whose wait has run out. downgrade() does
+ * not let in readers that are behind a writer in the line. Except on a quorum, a process that starts waiting only has
+ * to wait for one fiber of each other process.
+ *
+ * At most 128 lines wait in Redis, and the others poll. If the loop is busy for more than half a second, a fiber can
+ * miss its turn.
  */
 #ifndef RL_LINE_H
 #define RL_LINE_H

@@ -1,3 +1,9 @@
+/*
+ * The login callback cannot run during an automatic release, or while an exception leaves synchronized(). These
+ * releases use a connection even after idle_timeout, so a connection that needed the callback stays open until it is
+ * replaced or the request ends. If a gateway has silently dropped that connection, the job's exception arrives one
+ * timeout later. With the callback, up to 64 idle connections stay open.
+ */
 #include "rl_credential.h"
 
 bool rl_credential_copy(rl_credential *to, const rl_credential *from)

@@ -14,6 +14,12 @@ use WeakMap;
 /**
  * The transaction that a test opens around its code, and rolls back afterwards. Only calls with fake locks may join it.
  *
+ * A Wrapper without a level closure has the level 0, so a test with that Wrapper also accepts a call inside the layer's
+ * further transactions.
+ *
+ * On any connection, a commit in the callback saves the test's data for good, and is only reported afterwards. On
+ * mysqli, a further begin_transaction() saves that data too, and is not noticed.
+ *
  * @internal
  */
 final class TestTransaction
