@@ -14,8 +14,7 @@ final class Transfer implements ShouldQueue
 {
 	use Queueable;
 
-	/** @var int */
-	public $tries = 5;
+	public int $tries = 5;
 
 	public function __construct(public string $number, public int $from, public int $to, public int $cents)
 	{

@@ -10,6 +10,7 @@ use RedisLock\Symfony\RedisLockSymfonyBundle;
 use RedisLock\Symfony\Tests\Fence\App\Handlers;
 use RedisLock\Symfony\Tests\Guide\FeeHandler;
 use RedisLock\Symfony\Tests\Guide\TransferHandler;
+use RedisLock\Symfony\Tests\Guide\WithdrawHandler;
 use RedisLock\Symfony\Tests\Support\Log;
 use Symfony\Bundle\FrameworkBundle\FrameworkBundle;
 use Symfony\Bundle\FrameworkBundle\Kernel\MicroKernelTrait;
@@ -126,6 +127,7 @@ final class Kernel extends BaseKernel
 		}
 		if ($this->environment === 'guide') {
 			$services->set(TransferHandler::class);
+			$services->set(WithdrawHandler::class);
 			$services->set(FeeHandler::class);
 		}
 	}
