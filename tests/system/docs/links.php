@@ -4,8 +4,8 @@
  * Prints each link to a page or a heading that is not there. Run it in the root of the tree, with the tree's files on
  * stdin. It checks the links of Markdown files, and those in the messages, alerts and comments of the product.
  * It also prints each page of the manual that is missing from docs/README.md, and each page of docs/internals
- * that ARCHITECTURE.md does not link to. Finally, it follows the messages of the last release through the index's
- * table of moved pages.
+ * that ARCHITECTURE.md does not link to. Finally, it prints each page or heading that a message of the last release
+ * names, and that no longer exists.
  */
 
 declare(strict_types=1);
@@ -50,15 +50,6 @@ function released_links(): array
 	return array_values(array_unique($links));
 }
 
-/** Returns where the table of moved pages sends a reader. A row for the anchor wins over that for its page. */
-function moved_to(string $link): string
-{
-	preg_match_all('/^\| `(docs\/.*?)` \|.*?\]\((.*?)\)/m', file_get_contents('docs/README.md'), $rows);
-	$moved = array_combine($rows[1], array_map(fn (string $target): string => "docs/$target", $rows[2]));
-	$page = strtok($link, '#');
-	return $moved[$link] ?? ($moved[$page] ?? $page) . substr($link, strlen($page));
-}
-
 function leads_somewhere(string $target, string $anchor = ''): bool
 {
 	return file_exists($target) && ($anchor === '' || in_array($anchor, anchors_of($target), true));
@@ -80,7 +71,7 @@ foreach (array_filter(file('php://stdin', FILE_IGNORE_NEW_LINES), is_file(...)) 
 }
 
 foreach (released_links() as $link) {
-	if (!leads_somewhere(...explode('#', moved_to($link), 2))) {
-		echo "docs/README.md: the last release names $link, which needs a row in \"Pages that have moved\"\n";
+	if (!leads_somewhere(...explode('#', $link, 2))) {
+		echo "$link: the messages or alerts of the last release name it, so it must stay\n";
 	}
 }
