@@ -19,6 +19,11 @@ use function method_exists;
  * Gives the bus the locks of a job whose middleware Laravel skips. A pipe for all jobs would make an empty job a tenth
  * more expensive.
  *
+ * Such a job, as one under Bus::dispatchNow(), gets no lock in these cases:
+ * - Its middleware() method throws there.
+ * - The application has given it another job's queue entry with setJob().
+ * - The application has replaced Laravel's bus with a subclass, and calls Bus::pipeThrough() after it has booted.
+ *
  * @internal
  */
 final class BusPipeline extends Pipeline

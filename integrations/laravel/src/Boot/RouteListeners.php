@@ -17,6 +17,9 @@ use RedisLock\Laravel\UserReload\RouteUsers;
 /**
  * Follows the router, to prepare a request whose route has a lock.
  *
+ * FencedRoute is moved before the bindings during a request. The other middleware is never reordered, even after
+ * priority(). route:list shows FencedRoute where the application has listed it.
+ *
  * @internal
  */
 final class RouteListeners

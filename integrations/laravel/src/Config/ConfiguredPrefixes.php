@@ -11,6 +11,9 @@ use InvalidArgumentException;
  * The key prefixes that the application had before its own code ran. They follow APP_NAME and Laravel's version, so
  * they say nothing about whose data a job changes, and name no tenant.
  *
+ * A prefix that a service provider sets counts as a tenant's, unless that provider registers before ours, or
+ * config:cache has stored the prefix.
+ *
  * @internal
  */
 final class ConfiguredPrefixes

@@ -18,6 +18,10 @@ use RedisLock\Laravel\Writes\CallbackWatcher;
  * Completes a fail() that was called in a once() callback. A rollback can remove the job's row from failed_jobs
  * although it has left its queue, or put the job back into a database queue although it is listed as failed.
  *
+ * If a once() callback calls fail() and then throws, the job is still listed as failed, but the rollback undoes what
+ * failed() has written on that connection, and the failure that the job's batch has counted there. Inside a surrounding
+ * transaction, it also removes the job's row from a failed_jobs table on the same connection.
+ *
  * @internal
  */
 final class FailedJobs

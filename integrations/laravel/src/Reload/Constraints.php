@@ -14,6 +14,9 @@ use WeakMap;
  * Remembers the closures with which the application has loaded relations before a lock, so that the reload can apply
  * them too.
  *
+ * If a job's middleware runs a synchronous job, the closures that the middleware has passed to load() are forgotten,
+ * and their conditions count as any other filter.
+ *
  * @internal
  */
 final class Constraints

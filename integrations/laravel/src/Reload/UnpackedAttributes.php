@@ -12,6 +12,9 @@ use Illuminate\Events\Dispatcher;
  * back. Other attributes that only one version of a model has stay as they are. They come from a partial select, a
  * join, an aggregate or the application.
  *
+ * If a related model's listeners replace a JSON column with that column's keys, the model loses its aliased attributes,
+ * and gains the columns that the application did not select.
+ *
  * @internal
  */
 final class UnpackedAttributes

@@ -13,6 +13,9 @@ use Illuminate\Database\DatabaseManager;
  * Stands in for Eloquent's connection resolver, and reports each connection that a model asks for. Applications treat
  * that resolver as the database manager that it usually is, so this is one too, and shares the real one's state.
  *
+ * Model::getConnectionResolver() returns this object at the start of a job, so code that compares the manager by
+ * identity has to use app('db').
+ *
  * @internal
  */
 final class WatchedResolver extends DatabaseManager

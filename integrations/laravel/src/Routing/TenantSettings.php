@@ -13,6 +13,10 @@ use RedisLock\Laravel\Writes\Databases;
 /**
  * Remembers what a route's lock fences and where it is stored, in order to notice a later switch of tenants.
  *
+ * The route throws if middleware under its lock changes the cache prefix or a Redis setting, or makes an unfenced
+ * connection the default. A middleware that switches to another fenced connection, or within one, can stay under the
+ * lock.
+ *
  * @internal
  */
 final class TenantSettings

@@ -13,6 +13,9 @@ use RedisLock\Pdo\Writes\Takeover;
 /**
  * Add this trait to a test case in order to test what happens when a job, a route or a callback loses its lock.
  *
+ * Inside the transaction of RefreshDatabase, the first statement after the takeover by loseLock() is rejected even if
+ * it only reads.
+ *
  * @phpstan-ignore trait.unused (only tests use it)
  */
 trait InteractsWithLocks

@@ -20,6 +20,19 @@ use WeakReference;
  * Laravel has no event for a failed push. So this object lives as long as the job's object. If it ends before the job
  * was queued, it releases the lock.
  *
+ * The lock of a unique job that will never run stays until it expires in these cases:
+ * - queue:clear or horizon:clear has removed the job, unless it was pending or delayed on a "redis" or "database"
+ *   queue, and our cache driver had acquired its lock.
+ * - The push has failed or was rolled back, and we cannot be sure that the job is not on the queue. We cannot be sure
+ *   after a timeout, in a fiber, on a Redis queue with more than 10,000 jobs, or with a driver other than "redis",
+ *   "database" or "sync". The lock also stays if Redis refuses its release. Laravel 13.43 and later release the lock
+ *   whenever dispatch() throws.
+ * - Another cache driver has acquired the lock, and the dispatch has failed or was rolled back outside once().
+ * - The worker was killed between the dispatch and its commit, as by a timeout. The retry of a once() callback does
+ *   release that lock, but only if our driver has acquired it, and not for a queued listener.
+ * - On Laravel 11, a middleware such as dontRelease() has dropped a ShouldBeUniqueUntilProcessing job without failing
+ *   it. Such a job should wait or fail instead.
+ *
  * @internal
  */
 abstract class DispatchLock

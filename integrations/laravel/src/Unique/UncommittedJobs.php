@@ -10,6 +10,9 @@ use WeakMap;
 /**
  * The unique jobs that a database queue has stored in an open transaction. A rollback deletes such a job.
  *
+ * If the application acquires the locks of a batch's unique jobs itself, with UniqueLock, a database queue is searched
+ * once for each job. Such batches should therefore be small.
+ *
  * @internal
  */
 final class UncommittedJobs

@@ -33,6 +33,8 @@ use WeakMap;
  * the lock, whoever has it by then: a retry of a job that is unique until it is processed, or a job that was longer in
  * the queue than its lock lasted, deletes the lock of the job that came after it. With the owner at hand it does not.
  *
+ * If a running unique job calls forceRelease() on its own lock, it does not release the lock of a newer copy.
+ *
  * @internal
  */
 final class UniqueJobs

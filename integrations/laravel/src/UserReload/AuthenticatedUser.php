@@ -21,6 +21,13 @@ use Symfony\Component\HttpKernel\Exception\ConflictHttpException;
 /**
  * Reloads the user of a locked route. The object stays the same, because Sanctum stores its token there.
  *
+ * A joined column of the user gets the value of the user's own column of that name, and is removed if the model's
+ * listeners replace a JSON column with its keys.
+ *
+ * If a guard has changed a column and then called syncOriginal(), that column gets its stored value back. On a related
+ * model, such a change causes a 409 response instead, unless the controller lists FencedRoute, or another holder has
+ * changed that column.
+ *
  * @internal
  */
 final class AuthenticatedUser

@@ -12,6 +12,10 @@ use RedisLock\Laravel\Reload\RowKey;
  * Notices that a request's user has moved to another team or tenant since the middleware saw that user.
  * That middleware may have checked the rights in the old team, and the controller would work on the new one.
  *
+ * A switch is only noticed by the foreign key of a loaded relation, or by a column whose name ends in _id, _uuid,
+ * _ulid, _slug, Id, team, tenant, workspace, organization or company. A check in a guard or a rate limiter does not
+ * count as the application's middleware.
+ *
  * @internal
  */
 final class TeamSwitch

@@ -12,6 +12,9 @@ use WeakReference;
  * Keeps Laravel's view of a connection's commits true. A fenced commit rolls back if it fails, and if the application
  * then repeats DB::commit(), Laravel reports a success without asking PDO.
  *
+ * We make that repeated commit throw. This relies on the event TransactionCommitted, so we miss one repeated commit for
+ * each afterCommit callback that has thrown earlier in the same job, and all of them under Event::fake().
+ *
  * @internal
  */
 final class Commits

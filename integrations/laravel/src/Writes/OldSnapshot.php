@@ -18,6 +18,9 @@ use RedisLock\Pdo\Writes\Scope;
  * Inside a caller's transaction, MySQL answers a plain SELECT from a snapshot that may predate the lock, and accepts a
  * write that is based on it. This puts such transactions under CurrentReads.
  *
+ * Even after a fenced holder, the work can still read the old snapshot through a stored function, a view that MySQL
+ * cannot merge, or a connection with its own PDO::ATTR_STATEMENT_CLASS.
+ *
  * @internal
  */
 final class OldSnapshot

@@ -21,6 +21,13 @@ use Throwable;
  * Laravel only forgets a transaction after all its rollback callbacks have returned. After an exception, it would run
  * them again at the next rollback, outside the fence, and the afterCommit() callbacks at the next commit.
  *
+ * Such a callback must therefore neither throw nor begin a transaction on the same connection. The repeated callbacks
+ * can run after the job, where they can end the worker. We cannot prevent a second run after a deadlock or on an
+ * unfenced connection. Inside a caller's transaction, a callback can also run after the job, or not at all.
+ *
+ * A failing once() runs each of its own rollback callbacks once. It throws the first one's exception, unless its commit
+ * has failed or the caller's transaction has ended.
+ *
  * @internal
  */
 final class RollbackCallback

@@ -21,6 +21,10 @@ use ReflectionMethod;
  * Finds out whether a connection can write to its fence table, before that matters. A job's first query may only follow
  * a payment, which each retry would repeat.
  *
+ * On PostgreSQL with PHP 8.5 or newer, our query could discard rows that the caller is streaming. Inside the caller's
+ * transaction, each process therefore asks once in a new session. If that session cannot write to the table, and the
+ * connection is configured to stream, the job is refused.
+ *
  * @internal
  */
 final class TableAccess

@@ -21,6 +21,9 @@ use RedisLock\Pdo\Writes\Scope;
  * In production, a refusal could come after a payment and lose its record, so Redis confirms the lock instead. That
  * leaves a moment between the answer and the write, which is why development refuses a write that can overwrite.
  *
+ * Neither check applies to unfenced_tables, to Unfenced::run(), or to the writes of a log channel, Telescope, Pulse,
+ * spatie/laravel-activitylog and owen-it/laravel-auditing.
+ *
  * @internal
  */
 final class UnfencedWrites

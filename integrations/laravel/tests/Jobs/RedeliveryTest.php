@@ -16,7 +16,13 @@ use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Queue\JobLabel;
 use RedisLock\Laravel\Tests\Support\QueueTestCase;
 
-/** dontRelease() drops a duplicate, but not a job that meets the lock of its own earlier delivery. */
+/**
+ * dontRelease() drops a duplicate, but not a job that meets the lock of its own earlier delivery.
+ *
+ * If such a job is delivered again, after a kill or after retry_after, it is requeued while its first delivery may
+ * still hold the lock, and is deleted if that one succeeds. Requeueing/Redelivery only records a success that took
+ * about retry_after or longer, so the job can still run twice.
+ */
 final class RedeliveryTest extends QueueTestCase
 {
 	protected function setUp(): void
