@@ -28,6 +28,9 @@ use WeakMap;
  *
  * All running locks share one object, which lives for as long as any of them runs fenced work.
  *
+ * We do not reload the models that a callback captures, or that a caller passes to a job without a queue, because that
+ * would also change a deliberate copy of the old row.
+ *
  * @internal
  */
 final class StaleSaves

@@ -25,6 +25,8 @@ use WeakReference;
  *
  * The queue's listeners own it, and it is among the QueryHooks for as long as it watches.
  *
+ * The watch costs a job without a lock about two backtraces, and one more for each eager load before its work.
+ *
  * @internal
  */
 final class Watcher

@@ -17,6 +17,9 @@ use ReflectionMethod;
  * Asks a route's "signed" middleware before the lock too, so that a stranger cannot take the lock, or see that it is
  * busy. The middleware still runs in its own place.
  *
+ * A request with a wrong signature still takes the lock if the application's middleware precedes "signed". That
+ * middleware may write, or may choose the key with which the signature is valid.
+ *
  * @internal
  */
 final class Signature

@@ -28,6 +28,16 @@ use WeakMap;
  * sent, and the sending has left nothing in a transaction. So an unknown way of sending repeats a message instead of
  * losing it.
  *
+ * LazyDeduplication reports each lock that a known middleware takes. For any other middleware, the mark is set in
+ * dispatch_after_current_bus, and the lock is found in Messenger's event before the sending. This assumes the lock
+ * factory of Symfony's own service.
+ *
+ * The sending has left something in a transaction if an entity was persisted between Messenger's two events, or if a
+ * connection that is still in a transaction has written or may have called a function. A batch that mixes a broker with
+ * doctrine:// is therefore repeated. Messenger 7.3 has no event after the sending, so the end of the dispatch stands in
+ * for it. We cannot see a transport that writes through the native PDO object, by changing a managed entity, or after
+ * its send() has returned.
+ *
  * @internal
  */
 final class DeduplicatedMessages

@@ -15,6 +15,13 @@ use Symfony\Component\Lock\LockInterface;
  * uncommitted message. If a callback finds its own mark, the attempt that left it cannot have committed, or the
  * callback would not run. That says nothing about a dispatch after once(), which therefore gets no mark.
  *
+ * The mark has the deduplication lock's TTL, because a store may refuse a longer one, and is refreshed once that lock
+ * is taken. A retry that finds the mark gives its stamp a key with a random suffix, which neither the dead attempt nor
+ * a later one can hold. That message therefore does not count as a duplicate of others with the original key.
+ *
+ * A dispatch after once() also follows a skipped callback. A mark that it found could therefore belong to a living
+ * process, and overlapping deliveries would each queue a copy.
+ *
  * @internal
  */
 final class Mark

@@ -17,6 +17,13 @@ use UnitEnum;
  *
  * An entity that the work does not name must not fail that flush, which may be the record of a payment.
  *
+ * A conflict that is certain throws before the handler, because a later refusal could follow a payment. Refusing this
+ * entity then too would fail work that calls refresh(), and leaving it outdated would make a check under the lock pay
+ * twice. Where PHP leaves no trace of an assignment, Subject decides.
+ *
+ * The application's own SQL makes a version newer too, because neither the fence table nor a statement's text tells who
+ * has written a row, and a rival may have written beside it.
+ *
  * @internal
  */
 final class NewerVersion
