@@ -9,6 +9,10 @@ use RedisLock\Pdo\Console\Finding;
 /**
  * Knows whether Messenger would delete a message that fails, and so whether a refusal would lose it.
  *
+ * For example, dispatch() throws if a stamp would drop a protection of the attribute, such as minHold or a longer ttl.
+ * It only logs a warning where an exception would lose work: in a worker without a failure transport, and inside once()
+ * in production.
+ *
  * @internal
  */
 final class FailureTransports

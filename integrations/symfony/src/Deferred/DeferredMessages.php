@@ -24,6 +24,10 @@ use Throwable;
  * work may be committed. A message counts as announcing what was pending at its dispatch, or else what was written
  * before it. If there was neither, it announces the first write.
  *
+ * Any flush in a catch block counts as the commit of the pending changes, even after refresh() or clear(). If the
+ * exception also ends a handler, Messenger drops the message. A message that was dispatched in a transaction of an
+ * unfenced connection is dropped too.
+ *
  * @internal
  */
 final class DeferredMessages

@@ -21,6 +21,9 @@ use RedisLock\Symfony\LockStore;
  * Decides which of the bundle's settings reach a resource of framework.lock that has its own DSN or client, and reports
  * the others. Applying those would move the resource's keys, or make a call fail that succeeds without them.
  *
+ * The bundle's timeout and retry_for apply to a resource in framework.lock if they are longer than their defaults,
+ * unless the DSN or php.ini sets its own.
+ *
  * @internal
  */
 final class Resources

@@ -16,6 +16,9 @@ use Throwable;
  * Doctrine fills its shared caches without waiting for the commit. This keeps a retry from finding values there that
  * were rolled back.
  *
+ * It empties the regions of the second-level cache after a rollback, but a process that is killed before its commit
+ * leaves uncommitted values there.
+ *
  * @internal
  */
 final class Caches

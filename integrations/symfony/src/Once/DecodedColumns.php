@@ -19,6 +19,9 @@ use RedisLock\Symfony\Reload\Unflushed;
  * It cannot do so in advance and for good, as ConvertedValues does. A listener that encodes the column in preFlush
  * relies on the original data, and one that fills in a missing value relies on the write.
  *
+ * The flush of once() still saves what a listener has changed in an entity that the callback loads. It spares a newer
+ * value of a decoded column, unless the work changes that entity, or the column is encoded in preFlush.
+ *
  * @internal
  */
 final class DecodedColumns

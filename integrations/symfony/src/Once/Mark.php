@@ -22,6 +22,9 @@ use Symfony\Component\Lock\LockInterface;
  * A dispatch after once() also follows a skipped callback. A mark that it found could therefore belong to a living
  * process, and overlapping deliveries would each queue a copy.
  *
+ * The killed attempt's stamp keeps discarding other messages until its TTL ends, as does that of a message which
+ * dropIfHeld has discarded. A shorter TTL ends this sooner, but lets duplicates in while a message waits in its queue.
+ *
  * @internal
  */
 final class Mark

@@ -19,6 +19,8 @@ use Throwable;
  * Doctrine clears its managers in a listener with the priority 0. The application's listeners may still flush before
  * that, so this class looks for changes ahead of them, and only logs afterwards.
  *
+ * This class cannot detect an unflushed change in an entity with a postLoad listener.
+ *
  * @internal
  */
 final class UnsavedChanges

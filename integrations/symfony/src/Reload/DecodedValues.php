@@ -15,6 +15,9 @@ use UnitEnum;
  * A postLoad listener that decodes a column makes its entity look changed. This tells that from the application's own
  * changes by loading the same data into a second object. It calls those listeners, so keep it off the usual path.
  *
+ * If an entity's row was deleted, the application's earlier change to a property that a postLoad listener rewrites is
+ * only noticed if that property is a number.
+ *
  * @internal
  */
 final class DecodedValues

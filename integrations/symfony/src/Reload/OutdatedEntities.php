@@ -19,6 +19,20 @@ use WeakReference;
  * Fails a flush that builds on an entity which the reload could not bring up to date, because its row is deleted, has
  * a newer version, or differs from a readonly property.
  *
+ * The reload only sets a newer version's values where we can refuse a hidden conflict. Until the application calls
+ * refresh(), we refuse the following:
+ * - If the entity has only got new strings, or objects such as dates: a flush after one of them was assigned.
+ * - If the lock, the message or the callback's variables name the entity, as an object, by its ID or by a unique
+ *   column: every flush of that work, its end if it does not flush, and a later flush that adds a reference to the
+ *   entity.
+ * - The same if the entity refers to one that the lock names, as an invoice does under "customer:7" through an
+ *   association or a $customerId.
+ *
+ * A read-only entity is always reloaded, and never refused. Nor is the end of a handler, or of a callback with flush:
+ * false, that has committed SQL and left nothing unflushed, because a retry would repeat that SQL. A conflict stays
+ * hidden there, and in later work that neither names the entity nor adds a reference to it. The flush of run() is
+ * refused even after committed SQL.
+ *
  * @internal
  */
 final class OutdatedEntities

@@ -19,6 +19,20 @@ use Throwable;
  * Deals with a message whose lock is held by its own earlier delivery. That worker may be dead, and IDs repeat between
  * queues, so the message must never be discarded.
  *
+ * A second delivery that is left to the first does not count towards the setting "limit". A doctrine:// message then
+ * stays in its table until the first worker acknowledges it, or until redeliver_timeout has passed again, which is the
+ * delay in its RequeuedStamp.
+ *
+ * Transports other than doctrine:// and redis:// get a copy. If that copy outlasts the timeout too, each worker that
+ * receives it waits for the lock and runs it, but makes no further copy.
+ *
+ * A message with wait repeats without end if it is delivered again while it waits for another holder. The warning that
+ * it "was delivered again" needs an ID that lasts between deliveries. Some versions of the SQS transport only give one
+ * to a requeued message. For a message that is routed to several transports, only doctrine:// gives that warning.
+ *
+ * On doctrine:// with --keepalive, a message can wait for an extra redeliver_timeout if its lock is held by a message
+ * with the same class and ID from another table.
+ *
  * @internal
  */
 final class Redelivery

@@ -28,6 +28,9 @@ use Throwable;
  * The envelope keeps the stamps of its transport and has a RedeliveryStamp. AMQP needs both to reach the one queue that
  * the message came from: otherwise its exchange discards the message, or copies it to every queue.
  *
+ * If a transport refuses the copy, Messenger's retry sends it again. If that fails too, the worker exits without
+ * acknowledging the original. A transport without delays delivers the copy again immediately.
+ *
  * @internal
  */
 final class Requeue

@@ -20,6 +20,9 @@ use Symfony\Component\Scheduler\Messenger\ScheduledStamp;
  * Each run ends by acquiring and releasing a marker, which raises the marker's fencing token. A killed worker raises
  * nothing, so a waiter makes its run. A Redis that loses its data cannot make a waiter skip one either.
  *
+ * A waiting run is skipped once another server has handled a message with the same schedule, class and lock name. With
+ * minHold, a run is also skipped if its lock is held through LockFactory, whose holder may be doing the same work.
+ *
  * @internal
  */
 final class ScheduledRun

@@ -10,6 +10,8 @@ use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
 /**
  * Keeps the Amazon SQS transport from discarding a requeued message. It has two ways to do that without an error.
  *
+ * On SQS with delete_on_rejection: true, a requeued message's receive count starts again.
+ *
  * @internal
  */
 final class Sqs

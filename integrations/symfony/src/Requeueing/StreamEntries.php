@@ -24,6 +24,12 @@ use Throwable;
  * too if they share a consumer name, or after the redelivery timeout. It must not requeue the entry, because the copy
  * would be copied in its turn. It must not acknowledge the entry either, because the first worker may still be killed.
  *
+ * The second worker therefore stays idle until the message is finished.
+ *
+ * On redis://, other workers only leave a locked message alone if its lock is not named by a middleware, and while the
+ * lock's Redis is up. With the polyfill, they do so for wait and ttl plus 10 seconds, and the worker that replaces a
+ * killed one stays idle for that long.
+ *
  * @internal
  */
 final class StreamEntries implements EventSubscriberInterface

@@ -19,6 +19,9 @@ use ReflectionObject;
 /**
  * Makes the fence table part of Doctrine's schema, so that migrations create it and never drop it.
  *
+ * The table joins the schema once the application's services use a locked message, a LockStamp, Fenced or Once, or when
+ * the application sets fence_connections or fence_writes: true.
+ *
  * @internal
  */
 final class SchemaListener
