@@ -11,6 +11,9 @@ use WeakMap;
  * Knows the models that have written their changes, but still have the old values as their original ones. Eloquent
  * fires "updated" and "saved" in that state. getChanges() alone does not prove it, because it outlasts a refresh().
  *
+ * The model's own update is no rival's change, so an observer for those events can take a lock and save its model
+ * again.
+ *
  * @internal
  */
 final class UnsyncedSaves
