@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Tests\Recipes\Shop;
 
 use App\Models\Wallet;
+use Illuminate\Bus\Batchable;
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Queue\Queueable;
 use RedisLock\Laravel\Fenced;
@@ -12,6 +13,7 @@ use RedisLock\Laravel\Fenced;
 /** The transfer in Laravel's guide. */
 final class Transfer implements ShouldQueue
 {
+	use Batchable;
 	use Queueable;
 
 	public int $tries = 5;
