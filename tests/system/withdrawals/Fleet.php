@@ -49,6 +49,7 @@ abstract class Fleet
 	 * @param array<string, string> $environment for all workers
 	 * @param array<string, mixed> $address replaces the workers' settings for the database
 	 * @param bool $sharesConnection the queue uses the connection of the data; only for Laravel
+	 * @param bool $usesStream the queue is a stream in Redis; only for Symfony
 	 */
 	public function __construct(
 		protected readonly string $framework,
@@ -58,6 +59,7 @@ abstract class Fleet
 		private readonly array $environment = [],
 		private readonly array $address = [],
 		private readonly bool $sharesConnection = false,
+		private readonly bool $usesStream = false,
 	) {
 		$this->recorded = new WeakMap();
 		$this->database = new CounterDatabase($kind);
@@ -65,7 +67,7 @@ abstract class Fleet
 		$this->locks = RedisServer::start(tcp: true);
 		$this->queue = match (true) {
 			$sharesConnection => $this->database,
-			$framework === 'laravel' => RedisServer::start(tcp: true),
+			$framework === 'laravel' || $usesStream => RedisServer::start(tcp: true),
 			default => new CounterDatabase('pgsql'),
 		};
 		if ($sharesConnection) {
@@ -80,7 +82,8 @@ abstract class Fleet
 
 	public function startWorker(?string $socket = null, array $environment = []): Worker
 	{
-		$command = [...explode("\n", trim(getenv('TEST_PHP'))), __DIR__ . "/$this->framework/$this->program"];
+		$php = $environment['TEST_PHP'] ?? getenv('TEST_PHP');
+		$command = [...explode("\n", trim($php)), __DIR__ . "/$this->framework/$this->program"];
 		$queue = $this->queue instanceof RedisServer ? $this->queue->port : $this->queue->settings();
 		$environment += $this->environment + ['TEST_SHARES_CONNECTION' => (string) (int) $this->sharesConnection];
 		$environment += ['TEST_QUEUE' => json_encode($queue), 'TEST_BREAKPOINTS' => $this->breakpoints];
@@ -186,6 +189,16 @@ abstract class Fleet
 			$this->queue->pdo->exec("UPDATE messenger_messages SET $due WHERE body LIKE '%$id%'");
 			return;
 		}
+		if ($this->usesStream) {
+			$this->queue->connect()->must('EVAL', <<<'LUA'
+				for _, entry in ipairs(redis.call('XRANGE', KEYS[1], '-', '+')) do
+					if string.find(entry[2][2], ARGV[1], 1, true) then
+						redis.call('XCLAIM', KEYS[1], 'symfony', 'nobody', 0, entry[1], 'IDLE', 86400000)
+					end
+				end
+				LUA, 1, 'messages', $id);
+			return;
+		}
 		$this->queue->connect()->must('EVAL', <<<'LUA'
 			for _, key in ipairs(KEYS) do
 				for _, job in ipairs(redis.call('ZRANGE', key, 0, -1)) do
@@ -198,6 +211,10 @@ abstract class Fleet
 	/** Not 0 while a job is waiting, delayed or reserved. */
 	public function size(): int
 	{
+		if ($this->usesStream) {
+			$count = "return redis.call('XLEN', KEYS[1]) + redis.call('ZCARD', KEYS[2])";
+			return $this->queue->connect()->must('EVAL', $count, 2, 'messages', 'messages__queue');
+		}
 		$keys = ['queues:default', 'queues:default:reserved', 'queues:default:delayed'];
 		$table = $this->sharesConnection ? 'jobs' : 'messenger_messages';
 		return $this->queue instanceof CounterDatabase
@@ -248,11 +265,14 @@ abstract class Fleet
 		$this->until('the jobs are queued', fn () => $this->dispatcher->hasSaid('ready'));
 	}
 
-	private function record(Worker $worker): void
+	protected function record(Worker $worker): void
 	{
-		$new = substr($output = $worker->output(), $this->recorded[$worker] ?? 0);
+		// A worker that runs freely may be in the middle of a line.
+		$output = $worker->output();
+		$output = substr($output, 0, (int) strrpos($output, "\n"));
+		$new = substr($output, $this->recorded[$worker] ?? 0);
 		$this->recorded[$worker] = strlen($output);
-		foreach (array_filter(explode("\n", $new)) as $line) {
+		foreach (array_filter(array_map(trim(...), explode("\n", $new))) as $line) {
 			$kind = match (true) {
 				str_contains($line, 'database is locked') => 'busy',
 				preg_match('/StaleFence|is stale for|LostException/', $line) === 1 => 'refused',

@@ -43,7 +43,15 @@ final class Teller
 
 	public static function fail(\Throwable $problem): void
 	{
-		echo 'failed ', $problem::class, ': ', strtr($problem->getMessage(), "\n", ' '), "\n";
+		$release = getenv('TEST_RELEASE') ? 'in the last release with ' : '';
+		echo "failed $release", $problem::class, ': ', strtr($problem->getMessage(), "\n", ' '), "\n";
+	}
+
+	/** Which packages this worker has loaded, going by the file of one of their classes. */
+	public static function release(): string
+	{
+		$file = (new \ReflectionClass(\RedisLock\Pdo\Schema::class))->getFileName();
+		return str_starts_with(realpath($file), dirname(__DIR__, 3) . '/integrations/') ? 'current' : 'released';
 	}
 
 	private static function ask(string $question): string

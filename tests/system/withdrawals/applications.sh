@@ -3,6 +3,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../../scripts/lib/common.sh"
 . "$root/scripts/lib/packages.sh"
 . "$root/integrations/laravel/application.sh"
+. "$root/tests/system/compatibility/releases.sh"
 
 # prepare_applications LARAVEL-VERSION SYMFONY-VERSION: sets the array laravel_php, which runs Symfony too.
 prepare_applications() {
@@ -20,4 +21,17 @@ prepare_applications() {
 	printf -v TEST_PHP '%s\n' "${laravel_php[@]}"
 	export TEST_PHP TEST_WORK=$work
 	export TEST_LARAVEL_VENDOR=$laravel/vendor TEST_SYMFONY_VENDOR=$build_root/symfony/$2/vendor
+}
+
+# Call it after prepare_applications. Adds the last release, and Messenger's Redis transport.
+prepare_transfers() {
+	local released bridge=php-symfony-redis-messenger
+	build_release "$(last_release | cut -d' ' -f2)"
+	printf -v TEST_RELEASED_PHP '%s\n' "${laravel_php[@]/#"extension=$work/redislock.so"/extension=$released/redislock.so}"
+	# Not every mirror of Packagist has this transport for each version of Symfony, so unpack Debian's.
+	env -C "$work" apt-get download -q $bridge >"$work/apt.log" 2>&1 ||
+		{ tail -n 20 "$work/apt.log" >&2; die "cannot get $bridge"; }
+	dpkg-deb -x "$work/$bridge"_*.deb "$work/bridge"
+	export TEST_RELEASED_PHP TEST_RELEASED_TREE=$released
+	export TEST_REDIS_BRIDGE=$work/bridge/usr/share/php/Symfony/Component/Messenger/Bridge/Redis
 }

@@ -8,6 +8,7 @@ namespace RedisLock\Tests\Withdrawals;
 require __DIR__ . '/faults.php';
 require __DIR__ . '/invoices.php';
 require __DIR__ . '/queue_cuts.php';
+require __DIR__ . '/transfers.php';
 
 [$frameworks, $parts, $database] = [explode(' ', $argv[2]), explode(' ', $argv[3]), $argv[4]];
 $scenarios = [
@@ -33,7 +34,12 @@ foreach ($frameworks as $framework) {
 	if ($framework === 'laravel' && in_array($database, ['pgsql', 'mariadb'], true) && in_array('cuts', $parts, true)) {
 		queue_cuts($database, $report);
 	}
-	if ($parts === ['invoices']) {
+	$suitsTransfers = $database === 'pgsql' || $parts === ['transfers']
+		|| (getenv('TEST_LONG') && $database !== 'sqlite');
+	if ($suitsTransfers && in_array('transfers', $parts, true)) {
+		transfers($framework, $database, $report);
+	}
+	if (array_diff($parts, ['invoices', 'transfers']) === []) {
 		continue;
 	}
 	$bank = new Bank($framework, $database === 'mariadb' ? 'mysql' : $database);

@@ -17,11 +17,16 @@ use RedisLock\Laravel\RedisLockServiceProvider;
 use RedisLock\Tests\Withdrawals\Teller;
 use Symfony\Component\Console\Input\StringInput;
 
-require getenv('TEST_LARAVEL_VENDOR') . '/autoload.php';
+use function RedisLock\Tests\Withdrawals\autoload;
+
+require __DIR__ . '/../autoload.php';
 require __DIR__ . '/../Teller.php';
 
+autoload(getenv('TEST_LARAVEL_VENDOR'));
+
 $isStock = (bool) getenv('TEST_STOCK');
-@mkdir(($base = getcwd() . '/laravel-' . (int) $isStock) . '/bootstrap/cache', recursive: true);
+$base = getcwd() . '/laravel-' . (getenv('TEST_RELEASE') ? 'released' : (int) $isStock);
+@mkdir("$base/bootstrap/cache", recursive: true);
 $providers = $isStock ? [] : [RedisLockServiceProvider::class];
 $app = Application::configure($base)->withProviders($providers, false)->withExceptions()->create();
 $app->make(Kernel::class)->bootstrap();
@@ -49,13 +54,19 @@ if (getenv('TEST_SHARES_CONNECTION')) {
 	]);
 }
 
-/** Runs queue:work. */
-function work(Closure $dispatch): void
+/** Connects the worker's events with Teller. */
+function listen(Closure $dispatch): void
 {
 	Queue::looping(static fn () => Teller::ready($dispatch));
 	Queue::before(static fn () => print("attempt\n"));
 	Queue::exceptionOccurred(static fn (JobExceptionOccurred $event) => Teller::fail($event->exception));
 	Queue::failing(static fn () => print("abandoned\n"));
+}
+
+/** Runs queue:work. */
+function work(Closure $dispatch): void
+{
+	listen($dispatch);
 	if (getenv('TEST_SHARES_CONNECTION')) {
 		supervise();
 	}

@@ -20,8 +20,12 @@ use Symfony\Component\EventDispatcher\Attribute\AsEventListener;
 use Symfony\Component\HttpKernel\Kernel as BaseKernel;
 use Symfony\Component\Messenger\Event;
 
-require getenv('TEST_SYMFONY_VENDOR') . '/autoload.php';
+use function RedisLock\Tests\Withdrawals\autoload;
+
+require __DIR__ . '/../autoload.php';
 require __DIR__ . '/../Teller.php';
+
+autoload(getenv('TEST_SYMFONY_VENDOR'));
 
 /** Connects the worker's events with Teller. A subclass has the method dispatch(), for Teller::ready(). */
 abstract class Listener
@@ -65,17 +69,20 @@ abstract class Kernel extends BaseKernel
 	}
 
 	/** Runs messenger:consume. */
-	public function consume(): void
+	public function consume(string $arguments = 'async --sleep=0.01'): void
 	{
 		$database = json_decode(getenv('TEST_DATABASE'), true);
+		// A number is the port of a Redis with a stream.
+		$queue = json_decode(getenv('TEST_QUEUE'), true);
+		$stream = '/messages/symfony/' . getmypid() . '?delete_after_ack=1&claim_interval=200';
 		Environment::export([
 			'DATABASE_URL' => Shop::urlOf($database),
 			'DATABASE_TIMEOUT' => (string) ($database['options'][\PDO::ATTR_TIMEOUT] ?? 60),
-			'QUEUE_URL' => Shop::urlOf(json_decode(getenv('TEST_QUEUE'), true)),
-			'MESSENGER_TRANSPORT_DSN' => 'doctrine://queue',
+			'QUEUE_URL' => Shop::urlOf(is_int($queue) ? $database : $queue),
+			'MESSENGER_TRANSPORT_DSN' => is_int($queue) ? "redis://127.0.0.1:$queue$stream" : 'doctrine://queue',
 			'REDISLOCK_DSN' => 'redislock://127.0.0.1:' . getenv('TEST_LOCK_PORT'),
 		]);
-		(new Application($this))->run(new StringInput('messenger:consume async --sleep=0.01 --quiet'));
+		(new Application($this))->run(new StringInput("messenger:consume $arguments --quiet"));
 	}
 
 	abstract protected function configureApplication(ContainerConfigurator $container): void;
@@ -87,8 +94,11 @@ abstract class Kernel extends BaseKernel
 			'secret' => 'test',
 			'http_method_override' => false,
 			'scheduler' => false,
-			'messenger' => ['transports' => ['async' => ['options' => ['use_notify' => false]]]],
 		]);
+		if (!is_numeric(getenv('TEST_QUEUE'))) {
+			$transport = ['options' => ['use_notify' => false]];
+			$container->extension('framework', ['messenger' => ['transports' => ['async' => $transport]]]);
+		}
 		$container->extension('doctrine', [
 			'dbal' => ['connections' => ['default' => $main, 'queue' => ['url' => '%env(QUEUE_URL)%']]],
 		]);
