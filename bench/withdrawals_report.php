@@ -1,7 +1,7 @@
 <?php
 declare(strict_types=1);
 
-// How the parts of bench/withdrawals print their figures, and write them into the manual.
+// How bench/withdrawals, bench/lists and bench/backlogs print their figures, and write them into the manual.
 
 namespace RedisLock\Bench\Withdrawals;
 
@@ -47,13 +47,18 @@ function publish(string $name, string $pageOfTable, string $figures, string $hea
 	if (!in_array('--write', $_SERVER['argv'], true)) {
 		return;
 	}
-	foreach ([$pageOfTable => $figures, 'README.md' => $headline] as $page => $text) {
-		$place = "~<!-- bench: $name -->\n\K.*?(?=<!-- /bench -->)~s";
-		$old = (string) file_get_contents(__DIR__ . "/../$page");
-		$new = preg_replace_callback($place, static fn (): string => "\n$text\n\n", $old, 1, $found);
-		if ($found !== 1) {
-			throw new RuntimeException("$page has no place for $name");
-		}
-		file_put_contents(__DIR__ . "/../$page", $new);
+	write_figures($name, $pageOfTable, $figures);
+	write_figures($name, 'README.md', $headline);
+}
+
+/** Replaces the text after `<!-- bench: NAME -->`. */
+function write_figures(string $name, string $page, string $text): void
+{
+	$place = "~<!-- bench: $name -->\n\K.*?(?=<!-- /bench -->)~s";
+	$old = (string) file_get_contents(__DIR__ . "/../$page");
+	$new = preg_replace_callback($place, static fn (): string => "\n$text\n\n", $old, 1, $found);
+	if ($found !== 1) {
+		throw new RuntimeException("$page has no place for $name");
 	}
+	file_put_contents(__DIR__ . "/../$page", $new);
 }
