@@ -22,7 +22,7 @@ $loader = require getenv('TEST_SYMFONY_VENDOR') . '/autoload.php';
 $loader->addPsr4(__NAMESPACE__ . '\\', __DIR__ . '/Lists');
 require dirname(__DIR__, 3) . '/bench/list_app/serve.php';
 
-/** @param list<int> $ids */
+/** @param array<int> $ids */
 function credit(PDO $pdo, array $ids, string $clause = ''): void
 {
 	$rows = 'id IN (' . implode(', ', array_fill(0, count($ids), '?')) . ')';
@@ -32,7 +32,7 @@ function credit(PDO $pdo, array $ids, string $clause = ''): void
 	$pdo->prepare("UPDATE wallets SET cents = cents + 1 WHERE $rows")->execute($ids);
 }
 
-/** @param list<int> $ids */
+/** @param array<int> $ids */
 function credit_in_transaction(PDO $pdo, string $column, array $ids): void
 {
 	$pdo->beginTransaction();

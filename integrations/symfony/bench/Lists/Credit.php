@@ -11,7 +11,7 @@ final class Credit
 {
 	/**
 	 * @param string $column "ours", "nested" for Symfony's own locks, or "rows" for row locks
-	 * @param list<int> $ids
+	 * @param array<int> $ids
 	 */
 	public function __construct(public string $column, public array $ids)
 	{
