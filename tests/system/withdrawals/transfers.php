@@ -31,7 +31,7 @@ function transfers(string $framework, string $database, Closure $report): void
 		transfer_under_faults($wallets);
 		$books = $wallets->books();
 		// Look at each failure, because a busy lock must cost a list no try. In Laravel, an outage costs any job one.
-		$outage = $framework === 'laravel' ? '|^RedisLock.(Connection|Timeout|Uncertain)Exception' : '';
+		$outage = $framework === 'laravel' ? '|^RedisLock.(Connection|Uncertain)Exception' : '';
 		$allowed = "/^in the last release|StaleFence|is stale for|LostException$outage/";
 		$needless = preg_grep($allowed, $wallets->lines('failed'), PREG_GREP_INVERT);
 		$report(
