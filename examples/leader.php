@@ -7,7 +7,7 @@
 
 declare(strict_types=1);
 
-/** Retries while Redis is away, because no other worker could lead before the lock has expired. */
+/** Renews the lock, and retries while Redis is unreachable, because no other worker can lead until the lock expires. */
 function renew_through_outage(RedisLock $lock): bool
 {
 	do {

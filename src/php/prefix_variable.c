@@ -3,7 +3,8 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* The value is not cleaned, because that would move the keys of running processes. */
+/* We refuse a bad value instead of cleaning it, because a cleaned prefix would give other keys than running processes
+ * use. */
 #define REFUSAL(cause) \
  "The environment variable REDISLOCK_PREFIX " cause ". Some readers of a .env file keep that and others do not, " \
  "so two machines could hold the same lock. Correct the variable. If every machine already uses exactly this " \

@@ -6,7 +6,7 @@ namespace RedisLock\Tool\Doctor;
 
 use RedisLock\Tool\Support\Text;
 
-/** The settings that decide where a lock is stored. Logins, timeouts and the order of servers do not. */
+/** The settings that decide where a lock is stored. Credentials, timeouts and the order of servers are ignored. */
 final class LockLocation
 {
 	/** @param list<array<string, mixed>> $servers the result of Internal::servers() */
@@ -24,7 +24,7 @@ final class LockLocation
 		return $this->matches($other, ['sentinel']);
 	}
 
-	/** @return list<string> those of all servers and seeds */
+	/** @return list<string> the addresses of all servers and seeds */
 	public function addresses(): array
 	{
 		return array_merge(...array_map(self::addressesOf(...), $this->servers));
@@ -46,7 +46,7 @@ final class LockLocation
 		return Text::printable(implode(', ', $names));
 	}
 
-	/** @param list<string> $options those of a DSN that must be equal too */
+	/** @param list<string> $options the DSN options that must be equal too */
 	private function matches(self $other, array $options): bool
 	{
 		foreach ($this->servers as $server) {

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Doctor;
 
-/** Recognizes the addresses that lead to a different server on each machine. It looks no name up. */
+/** Recognizes loopback addresses, which lead to a different server on each machine. It makes no DNS lookups. */
 final class Loopback
 {
 	/** The usual spellings of the loopback interface. A connection to the unspecified address arrives there too. */
@@ -22,7 +22,7 @@ final class Loopback
 		return true;
 	}
 
-	/** Returns one spelling for all that mean the same address. The usual ones for loopback become 127.0.0.1. */
+	/** Returns the canonical spelling of an address. The usual spellings of the loopback interface become 127.0.0.1. */
 	public static function normalize(string $address): string
 	{
 		if (preg_match('~^\[?([^/]+?)\.?\]?(:\d+)$~D', $address, $parts) !== 1) {

@@ -15,7 +15,7 @@ final class Promotion
 		. 'work on each of them.';
 
 	/**
-	 * @param list<string> $addresses those of the sentinels that have named a master
+	 * @param list<string> $addresses the addresses of the sentinels that have named a master
 	 * @return iterable<Finding>
 	 */
 	public static function findings(Patient $patient, array $addresses): iterable
@@ -84,7 +84,8 @@ final class Promotion
 	}
 
 	/**
-	 * A sentinel needs ten seconds to discover a new replica, so only the servers that it has marked as down count.
+	 * Returns the servers that the sentinel has marked as down. A replica that it does not list does not count, because
+	 * a sentinel needs ten seconds to discover a new replica.
 	 *
 	 * @param 'MASTER'|'REPLICAS' $subject
 	 * @return list<string> their addresses. It is empty if the sentinel does not tell, as without +sentinel|replicas

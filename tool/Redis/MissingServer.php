@@ -6,7 +6,7 @@ namespace RedisLock\Tool\Redis;
 
 use RedisLock\Tool\Support\IniFolders;
 
-/** Says where to name the server, for a process that has none. */
+/** Tells the user where to configure the Redis server if this process has none. */
 final class MissingServer
 {
 	public static function remedy(): string

@@ -10,12 +10,13 @@ use RedisLock\FailureException;
 use RedisLock\Internal;
 
 /**
- * A rival and an operator leave a larger fencing token behind, but Redis can evict it. A missing token therefore only
- * shows that nobody came if its server has evicted nothing.
+ * Finds out whether an eviction may hide that somebody else has taken or broken our lost lock. Another holder or an
+ * operator leaves a larger fencing token behind, but Redis can evict that token. A missing token therefore only proves
+ * something if its server has evicted no keys.
  */
 final class Evictions
 {
-	/** Proxies refuse INFO, but pass a script on to the server that has its key. */
+	/** Runs INFO inside a script, because proxies refuse INFO, but pass a script on to the server that has its key. */
 	private const SCRIPT = "return redis.call('GET', KEYS[1]) or {redis.call('INFO', 'stats')}";
 
 	/** @param Closure(): bool $hasTimeForCall */
@@ -34,15 +35,16 @@ final class Evictions
 	public function whyRivalMayBeHidden(array $state, int $own): ?string
 	{
 		$addresses = array_column(Internal::servers($this->client), 'address');
-		// On a quorum, the stored token may come from a node that the rival has not reached.
+		// Trust a stored token only on a single server. On a quorum, it may come from a node that the rival has not
+		// reached.
 		if ($state['fence'] !== null && count($addresses) === 1) {
 			return null;
 		}
 		$key = Internal::keys(Internal::settings($this->client)['prefix'], $this->name)['fence'];
-		// A rival has had a majority of the nodes, so any other majority includes one of them.
+		// Ask a majority of the nodes. A rival must have reached a majority, and any two majorities share a node.
 		$needed = intdiv(count($addresses), 2) + 1;
 		$spare = count($addresses) - $needed;
-		// Ask the nodes that have just failed last, because the job works without its lock while we wait for them.
+		// Put the nodes that have just failed at the end, because the job runs without its lock while we wait for them.
 		$failed = array_keys(array_filter($state['nodes'] ?? []));
 		$doubt = null;
 		foreach ([...array_diff($addresses, $failed), ...$failed] as $address) {

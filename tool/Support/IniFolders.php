@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Support;
 
-/** PHP's own list of its ini files leaves out those that it has failed to read or parse. */
+/** Finds PHP's ini files, including those that PHP has failed to read or parse, and so leaves out of its own list. */
 final class IniFolders
 {
 	/** @return list<string> the files that PHP looks at after php.ini */
@@ -16,7 +16,8 @@ final class IniFolders
 	/** @return list<string> the files and folders that PHP has skipped, because this user may not open them */
 	public static function unreadable(): array
 	{
-		// With open_basedir, every file outside it looks unreadable, although PHP has read it at its start.
+		// Report nothing under open_basedir, where every file outside it looks unreadable, although PHP has read the
+		// file at its start.
 		if (Host::hidesFiles()) {
 			return [];
 		}
@@ -48,7 +49,8 @@ final class IniFolders
 		if ($loaded === false) {
 			return $paths;
 		}
-		// A file that is not in the list comes from `php -c`, which makes PHP look nowhere else.
+		// Return the paths before the loaded file. If that file is not in the list, it comes from `php -c`, and PHP has
+		// looked nowhere else.
 		return array_slice($paths, 0, (int) array_search(realpath($loaded), array_map(realpath(...), $paths), true));
 	}
 
@@ -59,7 +61,7 @@ final class IniFolders
 			return is_readable($path) ? null : $path;
 		}
 		$folder = dirname($path);
-		// A folder that can be entered but not listed hides nothing from PHP.
+		// Only test whether the folder can be entered, because PHP can open a file in a folder that it cannot list.
 		return $folder === $path || is_executable($folder) ? null : self::barrier($folder);
 	}
 }

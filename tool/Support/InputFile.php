@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Tool\Support;
 
-/** The value of an option such as --servers-file. */
+/** The contents of a file that an option such as --servers-file names. */
 final class InputFile
 {
 	private const MAX_LENGTH = 1024 * 1024;
@@ -50,9 +50,9 @@ final class InputFile
 	}
 
 	/**
-	 * Returns the path by which PHP can read it. PHP follows links by itself, which leads nowhere for the descriptor of
-	 * a pipe, as in <(…), or of a deleted file, as in a here-document. Any other file is opened anew, so that its
-	 * descriptor keeps its position for the next reader.
+	 * Returns a path with which PHP can open the file. PHP resolves symbolic links itself, which fails for the
+	 * descriptor of a pipe, as in <(…), or of a deleted file, as in a here-document. These are read through php://fd.
+	 * Any other file is opened anew, so that its descriptor keeps its position for the next reader.
 	 */
 	private static function path(string $file): string
 	{

@@ -7,13 +7,14 @@ namespace RedisLock\Polyfill;
 use ValueError;
 
 /**
- * Finds the settings with which this machine would not exclude the others, as the extension does.
+ * Finds wrong settings that would let this machine and another one hold the same lock. The extension makes the same
+ * checks.
  *
  * @internal
  */
 final class SettingChecks
 {
-	/** What some readers of a .env file remove from a value. */
+	/** Matches the syntax that only some .env parsers strip from a value, and describes it for the error message. */
 	private const ENV_SYNTAX = [
 		'~[\r\n]~' => 'has a carriage return or a line break, as from a file that was saved on Windows',
 		'~^["\']|["\']$~' => 'begins or ends with a quote',
@@ -34,10 +35,14 @@ final class SettingChecks
 				. "RedisLock\\Client, as in new RedisLock\\Client('redis://HOST:6379')");
 	}
 
-	/** Why REDISLOCK_PREFIX keeps a client without a prefix argument from locking, or null. */
+	/**
+	 * Returns the error message if REDISLOCK_PREFIX is malformed, or null. A client without a prefix argument then
+	 * refuses to lock.
+	 */
 	public static function prefixRefusal(): ?string
 	{
-		// A framework's console lists the variables that it has filled from the application's settings.
+		// Skip the check if a framework's console has set the variable from the application's settings. The console
+		// lists such variables in REDISLOCK_CONSOLE.
 		if (str_contains(self::variable('REDISLOCK_CONSOLE') ?? '', 'REDISLOCK_PREFIX')) {
 			return null;
 		}
@@ -75,7 +80,10 @@ final class SettingChecks
 		return null;
 	}
 
-	/** PHP-FPM expands the variable in php.ini, and then hides it from its workers. */
+	/**
+	 * Whether php.ini takes the prefix from ${REDISLOCK_PREFIX}. We search the files, because PHP-FPM expands the
+	 * variable in php.ini, and then hides the variable from its workers.
+	 */
 	private static function isPrefixFromVariable(): bool
 	{
 		preg_match_all('~^(?:\xef\xbb\xbf)?\h*+redislock\.prefix\h*+=[^;\n]*+~m', self::textOfFiles(), $lines);
@@ -90,8 +98,9 @@ final class SettingChecks
 	/** @return list<string> the names in php.ini that look like ours, whether valid or not, except redislock.prefix */
 	private static function otherNames(): array
 	{
-		// The files may be hidden or have changed, so PHP is asked about each name.
-		// After a colon in place of "=", the name includes the start of the value, which may hold a password.
+		// Keep only the names that PHP has really loaded, because the files may have changed since PHP started. Cut
+		// each name at its first unusual character: if a line has ":" instead of "=", the name includes the start of
+		// the value, which may hold a password.
 		return self::$otherNames ??= preg_replace('~[^\w.-].*~s', '...', array_values(array_filter(
 			self::namesInFiles(),
 			static fn (string $name): bool => $name !== 'redislock.prefix' && Host::configured($name) !== false,
@@ -118,7 +127,8 @@ final class SettingChecks
 			return '';
 		}
 		$files = [php_ini_loaded_file(), ...explode(",\n", trim((string) php_ini_scanned_files()))];
-		// An error handler may ignore @, and open_basedir usually hides these files.
+		// Silence warnings with our own handler, because open_basedir usually hides these files, and the application's
+		// handler may ignore @.
 		set_error_handler(static fn (): bool => true);
 		try {
 			return implode("\n", array_map(file_get_contents(...), array_filter($files)));

@@ -5,7 +5,8 @@ declare(strict_types=1);
 namespace RedisLock\Polyfill;
 
 /**
- * Stands in for phpversion('redislock'), with which the other packages check that they match their locks.
+ * Replaces phpversion('redislock') for the polyfill. The other packages use the number to check that their own version
+ * matches.
  *
  * @internal
  */

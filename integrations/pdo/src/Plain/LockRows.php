@@ -9,8 +9,8 @@ use RedisLock\Pdo\Table\ClaimTransaction;
 use RedisLock\Pdo\Table\RawConnection;
 
 /**
- * As LockRow, for the locks of one plain call, which have neither a tenant nor older rows. Each step is one statement
- * for all their rows, and locks them in the order of Claim::sorted().
+ * The fence rows of the locks of one call of Fenced. Unlike LockRow, this class knows neither tenants nor older rows.
+ * Each step is one statement for all the rows, and locks them in the order of Claim::sorted().
  *
  * @internal
  */
@@ -67,7 +67,7 @@ final class LockRows
 	{
 		$dialect = $this->raw->dialect;
 		[$before, $after] = $this->raw->switchOfRole(isCheck: true);
-		// On MySQL, each commit counts in its rows.
+		// On MySQL, raise each row's count of commits, by which a later holder detects an outdated snapshot.
 		$touch = $this->raw->driver === 'mysql' ? [$dialect->touchAll($this->fences)] : [];
 		return [...$before, ...$touch, $dialect->assertionAsWriter($this->fences), ...$after];
 	}

@@ -29,7 +29,7 @@ final class FenceReader
 
 	/**
 	 * @param list<string> $resources
-	 * @param Claim|null $own its row counts too
+	 * @param Claim|null $own a claim whose row is read too
 	 */
 	public function largest(array $resources, bool $lock, ?Claim $own = null): int
 	{
@@ -63,12 +63,13 @@ final class FenceReader
 				}
 			}, isCheck: true);
 		} catch (PDOException $problem) {
-			// With MariaDB's innodb_snapshot_isolation, a successor's claim makes a locking read fail.
+			// Look for a rejection behind the error. With MariaDB's innodb_snapshot_isolation, a successor's claim
+			// makes a locking read fail.
 			throw $this->raw->driver === 'mysql' ? $this->refusalOr($problem, $claims, stored: []) : $problem;
 		}
 	}
 
-	/** Whether a check fails with such an error after a successor's claim. */
+	/** Whether the error is of a kind that our check raises after a successor has claimed the row. */
 	public function mayBeRefusal(Throwable $problem): bool
 	{
 		return $problem instanceof PDOException
@@ -80,7 +81,7 @@ final class FenceReader
 	 * the server's error names neither the row nor its fencing token, and above READ COMMITTED only reports a conflict.
 	 *
 	 * @param array<Claim> $claims
-	 * @param array<Claim> $stored those of them whose fences the table should have
+	 * @param array<Claim> $stored the claims whose fencing tokens should be in the table
 	 */
 	public function refusalOr(Throwable $problem, array $claims, array $stored): Throwable
 	{
@@ -95,7 +96,8 @@ final class FenceReader
 					return $this->refusal($claim, $largest);
 				}
 			}
-			// The role or the setting that hid the row may have ended with the transaction.
+			// Look for row-level security on any role, because the role or setting that hid the row may have been reset
+			// when the transaction ended.
 			return $hasFailed && $this->dialect->hasRowSecurity($this->raw->pdo(), forThisRole: false)
 				? $this->hiddenRow()
 				: $problem;
@@ -105,8 +107,8 @@ final class FenceReader
 	/** Asks about all rows at once, and only reads them one by one to name the lock that is lost. */
 	private function compareGroup(RowGroup $group, bool $lock): void
 	{
-		// Skip the older rows, which the claim has already read. If one is absent, MySQL would lock its gap and hold up
-		// other names.
+		// Skip the older rows in a locking read on MySQL, because the claim has already read them. If such a row is
+		// absent, MySQL would lock its gap and block other lock names.
 		$withOlderRows = !$lock || $this->raw->driver !== 'mysql';
 		if (count($group->claims) > 1 && $this->isCurrent($group, $lock, $withOlderRows)) {
 			return;

@@ -10,13 +10,17 @@ use RedisLock\Pdo\Dialect\TenantTag;
 use RedisLock\Pdo\Sql\Sql;
 
 /**
- * The rows of claims that one statement covers. A group of one claim has the statements of LockRow, which cost less.
+ * A group of claims whose rows one SQL statement can cover. A group with a single claim uses the cheaper statements of
+ * LockRow.
  *
  * @internal
  */
 final class RowGroup
 {
-	/** At 1,000 values, MariaDB turns a list into a join that locks the whole table. */
+	/**
+	 * Keeps the list of rows short, because MariaDB turns a list of 1,000 values into a join that locks the whole
+	 * table.
+	 */
 	private const MAX_ROWS = 100;
 
 	/** @param non-empty-list<Claim> $claims */
@@ -60,8 +64,8 @@ final class RowGroup
 	}
 
 	/**
-	 * Returns the statements of LockRow::check(), and one that fails if an older row has a larger token. That one takes
-	 * no lock, because MySQL would lock the gap of an absent row, and so hold up other names.
+	 * Returns the statements of LockRow::check(), plus a statement that fails if an older row has a larger token. The
+	 * extra statement takes no lock, because MySQL would lock the gap of an absent row, and so block other lock names.
 	 *
 	 * @return list<string>
 	 */
@@ -83,7 +87,7 @@ final class RowGroup
 		return $checks;
 	}
 
-	/** Returns a statement as Dialect::touch() does. */
+	/** Returns one statement that does what Dialect::touch() does, for all rows of the group. */
 	public function touch(): string
 	{
 		return count($this->claims) === 1
@@ -91,7 +95,10 @@ final class RowGroup
 			: $this->dialect->touchAll($this->fences());
 	}
 
-	/** Whether check() would pass for these claims without a tag. Unlike that check, it leaves a transaction usable. */
+	/**
+	 * Whether check() would pass. The claims must have no tenant tag. Unlike a failed check(), a negative answer leaves
+	 * the transaction usable.
+	 */
 	public function isCurrent(PDO $pdo, bool $lock, bool $withOlderRows): bool
 	{
 		$count = fn (array $fences, string $operator): int =>
@@ -101,8 +108,8 @@ final class RowGroup
 	}
 
 	/**
-	 * Keeps a claim with a tag apart, because it has other statements. Also keeps two claims on the same row apart,
-	 * because one of their tokens would escape the check.
+	 * Whether the claim may join the group of the previous claim. A claim with a tenant tag may not, because it needs
+	 * different statements. Nor may a second claim on the same row, because one of the two tokens would not be checked.
 	 */
 	private static function mayFollow(Claim $claim, Claim $previous): bool
 	{
@@ -110,7 +117,7 @@ final class RowGroup
 			&& $claim->resource !== $previous->resource;
 	}
 
-	/** @return array<array-key, int> by older resource. Claims with different prefixes can have the same one */
+	/** @return array<array-key, int> the lowest token by older row, which claims with other prefixes may share */
 	private function olderFences(): array
 	{
 		$fences = [];

@@ -8,7 +8,8 @@ use Psr\Log\LoggerInterface;
 use Psr\Log\NullLogger;
 
 /**
- * Creates the logger behind the lazy proxy. Monolog only chooses the channel for a logger that is an argument.
+ * Creates the logger behind the lazy proxy. The factory exists because MonologBundle only applies a channel to a logger
+ * that is passed as an argument.
  *
  * @internal
  */

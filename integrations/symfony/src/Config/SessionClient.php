@@ -11,9 +11,9 @@ use RedisLock\MutexSet;
 use RedisLock\ReadWriteMutex;
 
 /**
- * Gives the session handler the Client service of each request's first session lock. A server that keeps its kernel
- * would otherwise lock all sessions with its first tenant's client. The client stays for the whole request, because a
- * session that is closed and reopened must keep its lock's place.
+ * Fetches the Client service at each request's first session lock, and passes the session handler's calls on to it. A
+ * server that reuses its kernel would otherwise lock all sessions with its first tenant's client. The client is kept
+ * for the whole request, because a session that is closed and reopened must lock the same key on the same server.
  *
  * @internal
  */

@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Config;
 
 /**
- * What the application's container shows about the use of the bundle. WiringPass collects it.
+ * Describes how the application's container uses the bundle. WiringPass collects these facts at compile time.
  *
  * @internal
  */

@@ -22,7 +22,8 @@ final class ApplicationServices
 	];
 
 	/**
-	 * Reads the graph of references, which WiringPass brings up to date.
+	 * Whether the service is public, or another service refers to it. This reads the container's reference graph, which
+	 * WiringPass brings up to date.
 	 *
 	 * @param array<string> $except the IDs of services that do not count as users
 	 */
@@ -38,7 +39,7 @@ final class ApplicationServices
 		return $container->hasDefinition($id) && $container->getDefinition($id)->isPublic();
 	}
 
-	/** @return array<string, ReflectionClass<object>> those of the services that may be the application's, by ID */
+	/** @return array<string, ReflectionClass<object>> the classes that may be the application's own, by service ID */
 	public static function classes(ContainerBuilder $container): array
 	{
 		$classes = [];

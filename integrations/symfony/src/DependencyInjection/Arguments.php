@@ -10,8 +10,8 @@ use Symfony\Component\DependencyInjection\Definition;
 use Symfony\Component\DependencyInjection\Reference;
 
 /**
- * Reaches an argument of our own services by its name. Definition's methods need the key under which the argument is
- * stored, which changes when Symfony turns the names into positions.
+ * Reads and replaces an argument of our own services by its name. Definition's methods need the key under which the
+ * argument is stored, and that key changes when Symfony turns the names into positions.
  *
  * @internal
  */
@@ -39,7 +39,8 @@ final class Arguments
 
 	private static function keyOf(Definition $service, string $name): int|string
 	{
-		// Symfony keeps a name, without its "$", if an earlier argument is left out.
+		// Look for the name with and without its "$". Symfony keeps the name as the key, but drops the "$", if an
+		// earlier argument is left out.
 		foreach (["\$$name", $name] as $key) {
 			if (array_key_exists($key, $service->getArguments())) {
 				return $key;

@@ -46,9 +46,11 @@ final class AttributesPass implements CompilerPassInterface
 				continue;
 			}
 			foreach (HandlersPass::misplacedLocks($class, $handled) as $place => $method) {
-				// A message that another application handles is registered too, and may be a controller's argument.
+				// Do not count service locators as users. A message class that only another application handles is also
+				// registered as a service, and a controller may take it as an argument.
 				$locators = preg_grep('/^\.service_locator\.|^test\./', $container->getServiceIds()) ?: [];
-				// It may also be the argument of another message. A class that cannot be autowired is no service.
+				// Ignore a class that cannot be autowired, because it is no real service. It may be a message that is
+				// the argument of another message.
 				$isService = !$service->hasErrors() && ApplicationServices::isUsed($container, $id, $locators);
 				if ($method !== '' || ApplicationServices::isEntryPoint($service) || $isService) {
 					$places[] = $place === 'LockedMessage' ? "LockedMessage on $class->name" : $place;

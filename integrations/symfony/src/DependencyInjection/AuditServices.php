@@ -30,10 +30,13 @@ use Symfony\Component\Messenger\Event\WorkerStartedEvent;
  */
 final class AuditServices
 {
-	/** The Client service, for a service that is about to take a lock. */
+	/** The ID under which a service that is about to take a lock gets the Client. See CheckedClient. */
 	public const CLIENT = '.redislock.client';
 
-	/** A proxy for services that every command may create. The logger may need a variable that a build lacks. */
+	/**
+	 * The ID of a lazy logger, for services that any command may create. It is lazy because the real logger may need an
+	 * environment variable that is missing during a build.
+	 */
 	public const LOGGER = '.redislock.lazy_logger';
 
 	/** @param array<string, mixed> $config with a service argument for each duration */
@@ -72,7 +75,7 @@ final class AuditServices
 		}
 		$container->register(CheckedClient::class, CheckedClient::class)
 			->setArguments(['$client' => $client, ...$reporting]);
-		// Not shared, because the application's own client may not be.
+		// Do not share this service, because the application's own Client service may not be shared either.
 		$container->register(self::CLIENT, Client::class)->setShared(false)
 			->setFactory([new Reference(CheckedClient::class), 'get']);
 	}

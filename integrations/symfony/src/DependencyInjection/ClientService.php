@@ -18,7 +18,7 @@ use Symfony\Component\DependencyInjection\Definition;
  */
 final class ClientService
 {
-	/** These take the servers and the prefix as their first arguments. null stands for the constructor. */
+	/** The factories that take the servers and the prefix as their first arguments. null stands for the constructor. */
 	private const FACTORIES = [null, [ClientFactory::class, 'create'], [ClientFactory::class, 'construct']];
 
 	private const POSITIONS = ['servers' => 0, 'prefix' => 1];
@@ -35,7 +35,10 @@ final class ClientService
 		return $this->definition->getFactory() !== [ClientFactory::class, 'create'];
 	}
 
-	/** Whether the container would call the constructor of Client. A parent definition may have a factory. */
+	/**
+	 * Whether the container would call the constructor of Client. A child definition does not count, because it may
+	 * inherit a factory.
+	 */
 	public function callsConstructor(): bool
 	{
 		return $this->definition->getFactory() === null && !$this->definition instanceof ChildDefinition
@@ -49,13 +52,16 @@ final class ClientService
 		return !$this->definition->isShared() || $this->definition->isSynthetic();
 	}
 
-	/** A text, a parameter and an environment variable are configuration. An expression or a service is code. */
+	/**
+	 * Whether the application's code computes the prefix. An expression or a service counts as code. A string, a
+	 * parameter or an environment variable does not.
+	 */
 	public function getsPrefixFromCode(): bool
 	{
 		return $this->isBuiltByCode() || is_object($this->argument('prefix'));
 	}
 
-	/** @return list<'servers'|'prefix'> none for a client that the application's code builds, because we cannot tell */
+	/** @return list<'servers'|'prefix'> the arguments left to php.ini; empty if custom code builds the client */
 	public function omittedArguments(): array
 	{
 		if ($this->isBuiltByCode() || $this->definition->getClass() !== Client::class) {

@@ -47,7 +47,10 @@ final class ConnectionsPass implements CompilerPassInterface
 		$container->getDefinition(Connections::class)->setArgument('$services', new IteratorArgument($references));
 	}
 
-	/** The Waker cannot ask the transports: they may be decorated, and some connect when they are created. */
+	/**
+	 * Gives the Waker each transport's queue, built from the transport's definition. The Waker cannot ask the
+	 * transports themselves: they may be decorated, and some connect when they are created.
+	 */
 	private static function findQueues(ContainerBuilder $container): void
 	{
 		$queues = [];

@@ -15,8 +15,9 @@ use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Reference;
 
 /**
- * Makes the fence table a requirement of an application that uses it. An application that only uses Symfony's own locks
- * must not notice that writes are fenced by default. This pass runs after WiringPass.
+ * Makes the fence table required if the application uses our message locks, Fenced or Once. Writes are fenced by
+ * default, but an application that only uses Symfony's own locks must not need the table. This pass runs after
+ * WiringPass.
  *
  * @internal
  */

@@ -26,7 +26,10 @@ final class InMemoryPass implements CompilerPassInterface
 		}
 	}
 
-	/** Whether locks may live in memory. kernel.debug is often off in tests, and sometimes on in production. */
+	/**
+	 * Whether locks may be kept in memory. This ignores kernel.debug, which is often off in tests, and sometimes on in
+	 * production.
+	 */
 	private static function isForTests(ContainerBuilder $container): bool
 	{
 		return $container->has('test.service_container') || !$container->hasParameter('kernel.environment')

@@ -15,8 +15,9 @@ use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 
 /**
- * Takes the place of deduplicate_middleware on a bus, so that DeduplicatedMessages sees each message that takes a lock
- * there. It creates neither service for a message without a DeduplicateStamp, because most pages never need them.
+ * Takes the place of deduplicate_middleware on a bus, so that DeduplicatedMessages sees each message that takes a
+ * deduplication lock. For a message without a DeduplicateStamp, it creates neither Symfony's middleware nor
+ * DeduplicatedMessages, because most requests never need them.
  *
  * @internal
  */
@@ -24,7 +25,7 @@ final class LazyDeduplication implements MiddlewareInterface
 {
 	/**
 	 * @param Closure(): MiddlewareInterface $inner
-	 * @param Closure(): LockFactory $locks that of the inner middleware
+	 * @param Closure(): LockFactory $locks the lock factory of the inner middleware
 	 * @param Closure(): DeduplicatedMessages $messages
 	 * @param bool $isSymfonys false: the application has replaced or decorated the middleware, which may add the stamp
 	 */

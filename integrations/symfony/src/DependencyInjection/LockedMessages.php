@@ -16,7 +16,7 @@ final class LockedMessages
 {
 	/**
 	 * @param list<string> $handled the types of messages that have a handler
-	 * @param list<string> $classes those of services. An application usually registers all of its classes
+	 * @param list<string> $classes the classes of services. An application usually registers all of its classes
 	 * @return list<string>
 	 */
 	public static function classes(array $handled, array $classes): array
@@ -28,7 +28,8 @@ final class LockedMessages
 	}
 
 	/**
-	 * Whether the application's code may add a LockStamp, which no definition shows.
+	 * Whether the application's source mentions LockStamp. We search the files, because service definitions do not show
+	 * which stamps the code adds.
 	 *
 	 * @param array<ReflectionClass<object>> $classes
 	 */

@@ -15,9 +15,10 @@ use Symfony\Component\DependencyInjection\Definition;
 use Symfony\Component\Messenger\Middleware\DeduplicateMiddleware;
 
 /**
- * Gives the fence table and the DBAL middleware to an application that injects Once. That is only known after
- * autowiring, when Doctrine has already collected its middlewares, so this pass adds ours itself. With checkpoints
- * turned off, the once() of a fenced message needs that middleware on the other connections too.
+ * Sets up the fence table and our DBAL middleware for an application that injects Once. We only know that after
+ * autowiring, when Doctrine has already collected its middlewares, so this pass adds our middleware to the connections
+ * itself. If checkpoints are turned off, once() in a fenced message also needs the middleware on the connections that
+ * are not fenced.
  *
  * @internal
  */
@@ -50,7 +51,10 @@ final class OncePass implements CompilerPassInterface
 		}
 	}
 
-	/** Symfony's own middleware does nothing for a message without its stamp. */
+	/**
+	 * Tells each LazyDeduplication whether it wraps Symfony's own middleware. That middleware does nothing for a
+	 * message without a DeduplicateStamp, so it can be skipped.
+	 */
 	private static function allowSkippingDeduplication(ContainerBuilder $container): void
 	{
 		foreach ($container->getDefinitions() as $id => $wrapper) {

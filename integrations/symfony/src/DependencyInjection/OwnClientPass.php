@@ -10,7 +10,8 @@ use Symfony\Component\DependencyInjection\Compiler\CompilerPassInterface;
 use Symfony\Component\DependencyInjection\ContainerBuilder;
 
 /**
- * Lets ClientFactory construct a Client service that the application defines, because the stores need its arguments.
+ * Makes ClientFactory construct a Client service that the application defines itself. The factory records the client's
+ * arguments, which the lock stores need.
  *
  * @internal
  */

@@ -9,7 +9,7 @@ use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\Semaphore\Store\StoreFactory as SemaphoreStoreFactory;
 
 /**
- * Teaches framework.semaphore the word "redislock".
+ * Makes framework.semaphore accept "redislock" as a resource, and use the bundle's store for it.
  *
  * @internal
  */

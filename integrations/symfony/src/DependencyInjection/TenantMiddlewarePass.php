@@ -16,7 +16,8 @@ use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 
 /**
- * Puts a TenantMiddleware behind each middleware that may enter a tenant, if the Client service can follow the tenant.
+ * Adds a TenantMiddleware after each of the application's middlewares, because any of them may switch to a tenant. This
+ * is only done if the Client service can differ between tenants.
  *
  * @internal
  */
@@ -55,7 +56,7 @@ final class TenantMiddlewarePass implements CompilerPassInterface
 		return !str_starts_with((string) $class, 'Symfony\\') && !in_array($id, self::OURS, true);
 	}
 
-	/** Each place needs a service of its own, because Messenger keeps only the first place of a service. */
+	/** Registers a separate service for each position on a bus, because Messenger drops the repeats of a service. */
 	private static function register(ContainerBuilder $container, int $number): string
 	{
 		$id = ".redislock.tenant_middleware.$number";

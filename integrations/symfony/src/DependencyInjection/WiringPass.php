@@ -44,7 +44,8 @@ final class WiringPass implements CompilerPassInterface
 		$hasLockedMessages = $container->has(MiddlewarePass::MIDDLEWARE)
 			&& ($messages !== [] || LockedMessages::mayHaveStamp($classes));
 		$isMiddleware = static fn (Definition $service): bool => $service->getClass() === LockMiddleware::class;
-		// Without "$", because Symfony has already resolved such names. It passes these on as PHP's named arguments.
+		// Write the names without "$", because Symfony has already resolved "$name" keys by now. It passes plain names
+		// on as PHP's named arguments.
 		$container->getDefinition(Wiring::class)->setArguments([
 			'resources' => Settings::define($container, 'resource', array_values($stores)),
 			'hasOwnClient' => $client->isReplaced(),
@@ -60,12 +61,13 @@ final class WiringPass implements CompilerPassInterface
 		]);
 	}
 
-	/** @return array<string, string> what each store of framework.lock names, by the store's ID */
+	/** @return array<string, string> each resource of framework.lock (a DSN, "redislock" or a class), by store ID */
 	private static function stores(ContainerBuilder $container): array
 	{
 		$stores = [];
 		foreach ($container->getDefinitions() as $id => $service) {
-			// A store loses its tag to a decorator, but it keeps the factory that LockStorePass has given it.
+			// Recognize a store by the factory that LockStorePass has given it, because a decorated store loses its
+			// tag.
 			if ($service->getFactory() != [new Reference(StoreFactory::class), 'createStore']) {
 				continue;
 			}

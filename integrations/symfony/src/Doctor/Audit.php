@@ -15,7 +15,8 @@ use RedisLock\Symfony\Requirements\Requirements;
 use Throwable;
 
 /**
- * Collects the reports of what the bundle does not apply. No report connects to a server or fails a command.
+ * Collects reports about the settings and options that the bundle ignores. Making a report never connects to a server,
+ * or makes a command fail.
  *
  * @internal
  */
@@ -49,7 +50,7 @@ final class Audit
 		return self::collect([fn (): array => $this->ofClient(false), $this->config->ofDsnOptions(...)]);
 	}
 
-	/** @return array<Report> for `bin/console redislock run`, whose lock should be the application's */
+	/** @return array<Report> for `bin/console redislock run`, which should use the same locks as the application */
 	public function forRun(): array
 	{
 		$isAboutRun = static fn (Report $report): bool => $report->id !== 'setting-ignored';
@@ -61,7 +62,7 @@ final class Audit
 	{
 		$findings = self::collect([...$this->checks(true), fn (): array => $this->ofClient(true)], withCrashes: true);
 		if ($this->wiring->usesSemaphores && $this->settings->get('hand_over') === false) {
-			// Only a hint, because no setting can do better.
+			// Report only a hint, because no setting can turn off the hand-over of semaphores.
 			$findings[] = new Finding(
 				'setting-ignored',
 				'hint',
@@ -74,7 +75,8 @@ final class Audit
 
 	/**
 	 * @param list<Closure(): iterable<Report>> $checks
-	 * @param bool $withCrashes only for doctor. Elsewhere a check may lack a variable, as during a build
+	 * @param bool $withCrashes whether to report a check that throws. Only doctor does, because elsewhere an
+	 *        environment variable may simply be missing, as during a build
 	 * @return list<Report>
 	 */
 	private static function collect(array $checks, bool $withCrashes = false): array
@@ -95,7 +97,8 @@ final class Audit
 	}
 
 	/**
-	 * @param bool $isProduction development and tests replace stores, transports and the extension on purpose, but
+	 * @param bool $isProduction whether to report unused settings too. That would mislead in development and tests,
+	 *        which replace stores, transports and the extension on purpose, but
 	 *        keep the settings of production
 	 * @return list<Closure(): iterable<Report>>
 	 */

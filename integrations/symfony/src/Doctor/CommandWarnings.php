@@ -15,7 +15,7 @@ use Symfony\Component\Console\Event\ConsoleCommandEvent;
  */
 final class CommandWarnings
 {
-	/** Those of a deployment or a worker. A warning from every command would make cron send mail. */
+	/** The commands of a deployment or a worker. Other commands do not warn, because cron would mail each warning. */
 	private const COMMANDS = ['cache:clear', 'cache:warmup', 'messenger:consume'];
 
 	public function __construct(private readonly Audit $audit, private readonly LoggerInterface $logger)

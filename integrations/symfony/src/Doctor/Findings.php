@@ -41,8 +41,9 @@ final class Findings
 	}
 
 	/**
-	 * An application that only uses Symfony's own locks needs no fence table, so it gets no hint to create one. Keep
-	 * the hint if fence_writes is set, because no worker then looks for the table before a fenced handler begins.
+	 * Whether to show a finding. The hint to create the fence table is hidden from an application that only uses
+	 * Symfony's own locks. It is still shown if fence_writes is set, because workers then do not check for the table
+	 * before a fenced handler begins.
 	 */
 	private function concernsApplication(Finding $finding): bool
 	{

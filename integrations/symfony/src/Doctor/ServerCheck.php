@@ -17,14 +17,14 @@ use RedisLock\Symfony\LockStore;
 use Throwable;
 
 /**
- * Finds out whether a client of the application would refuse every lock. It connects to no server. doctor asks the
- * Client service, whereas a worker asks a stand-in.
+ * Finds out whether a client of the application would refuse every lock, without connecting to a server. The doctor
+ * command examines the real Client service, whereas a starting worker examines the substitute from standIn().
  *
  * @internal
  */
 final class ServerCheck
 {
-	/** The line stands alone, because the console would wrap it. */
+	/** The variable has a line of its own in this text, so that the console does not wrap it. */
 	private const NAME_A_SERVER = "Put this line into .env.local, with the same HOST on every machine:\n"
 		. "REDISLOCK_DSN=redis://HOST:6379\nEven an empty variable in the environment overrides that file. "
 		. "config/packages/redislock.yaml must have dsn: '%env(REDISLOCK_DSN)%'";
@@ -38,8 +38,9 @@ final class ServerCheck
 	}
 
 	/**
-	 * Keeps a worker that cannot lock from starting. Each handler that takes a lock would fail, perhaps after a first
-	 * step that its retries repeat. Without a failure transport, its message would then be deleted.
+	 * Stops a worker at its start if it could not take any lock. Otherwise each handler that takes a lock would fail,
+	 * perhaps after a first step that every retry repeats. Without a failure transport, the message would then be
+	 * deleted.
 	 */
 	public function onWorkerStart(): void
 	{
@@ -52,7 +53,7 @@ final class ServerCheck
 		}
 	}
 
-	/** @return list<Finding> the CLI reports a refused prefix itself */
+	/** @return list<Finding> only a missing server, because the CLI reports a refused prefix itself */
 	public function findings(): array
 	{
 		$isUsed = $this->usesClient() || $this->settings->get('session.enabled');
@@ -71,7 +72,10 @@ final class ServerCheck
 		return array_values(array_filter(array_map(strval(...), $this->wiring->resources->all()), Dsn::isOurs(...)));
 	}
 
-	/** An application without redislock.dsn may have its DSNs in framework.lock, or take no lock at all. */
+	/**
+	 * Whether the application uses the Client service. One without redislock.dsn may have its DSNs in framework.lock,
+	 * or take no lock at all.
+	 */
 	private function usesClient(): bool
 	{
 		return $this->settings->get('dsn') !== null || $this->wiring->takesLocks || $this->wiring->usesStore
@@ -80,9 +84,10 @@ final class ServerCheck
 	}
 
 	/**
-	 * Returns a client that leaves the same arguments to php.ini as the Client service. For the bundle's own service,
-	 * this reads redislock.dsn, and the container keeps the value of its variable. It resolves no other argument, and
-	 * never builds the service, because those may depend on the first message's tenant.
+	 * Returns a substitute client that takes the same settings from php.ini as the Client service. For the bundle's own
+	 * service, this reads redislock.dsn, and the container then caches the value of its environment variable. It
+	 * resolves no other argument, and never builds the real service, because both may depend on the first message's
+	 * tenant.
 	 */
 	private function standIn(): object
 	{
@@ -104,7 +109,7 @@ final class ServerCheck
 			try {
 				$client = $factory();
 			} catch (Throwable) {
-				// Any other problem of the client is reported when a lock needs it.
+				// Skip a client that cannot be created. Its error is reported when a lock needs that client.
 				continue;
 			}
 			if ($client instanceof Client && Internal::refusal($client) !== null) {

@@ -12,15 +12,16 @@ use RedisLock\Symfony\Requirements\Requirement;
 use Throwable;
 
 /**
- * Checks the bundle's settings for `redislock doctor`. It builds the services that use them, so it applies their own
- * rules. It takes no lock.
+ * Checks the bundle's settings for `redislock doctor`. It builds the services that use the settings, so that their own
+ * validation runs. It takes no lock.
  *
  * @internal
  */
 final class SettingsCheck
 {
 	/**
-	 * @param Closure(): ArrayObject<string, mixed> $durations as typed; a closure, because a variable may be missing
+	 * @param Closure(): ArrayObject<string, mixed> $durations returns the unparsed values, or throws if an
+	 *        environment variable is missing
 	 * @param list<Closure(): mixed> $services
 	 */
 	public function __construct(private readonly Closure $durations, private readonly array $services)

@@ -13,8 +13,8 @@ use RedisLock\Symfony\Requirements\Attributes;
 use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 
 /**
- * Warns of a locked message in an application without the middleware. Only a worker can do that, because the container
- * cannot know of stamps or subclasses.
+ * Warns if a message asks for a lock, but the application has no lock middleware. This check runs in the worker,
+ * because the container cannot know about stamps or subclasses of messages.
  *
  * @internal
  */

@@ -25,7 +25,7 @@ final class ClientPerKey
 	/** @var WeakMap<object, T> */
 	private WeakMap $clients;
 
-	/** @var WeakMap<Key, array{token: string}|false> a Key's state while its release waits, or false before that */
+	/** @var WeakMap<Key, array{token: string}|false> the state of a Key whose release is postponed; false until then */
 	private WeakMap $postponed;
 
 	/** @var T|null the client that was chosen last */
@@ -47,7 +47,8 @@ final class ClientPerKey
 	public static function from(LockProvider|Closure $client): self
 	{
 		if ($client instanceof Closure) {
-			// It may be the application's own client, which ClientFactory has not made.
+			// Check the version here, because the closure may return the application's own client, which ClientFactory
+			// has not checked.
 			Capabilities::checkVersion();
 			$client = $client();
 		}
@@ -75,8 +76,8 @@ final class ClientPerKey
 	}
 
 	/**
-	 * Releases a lock that another process has taken. Its Key does not say where, so this tries each client that may
-	 * have the lock. That is safe, because an owner token fits only one lock.
+	 * Releases a lock that another process has taken. The Key does not say which client took the lock, so this tries
+	 * each client that may have it. That is safe, because an owner token fits only one lock.
 	 *
 	 * @return bool|null null: the release waits for follow()
 	 */
@@ -90,7 +91,7 @@ final class ClientPerKey
 		$problem = null;
 		$current = $this->currentOrNull($problem);
 		if ($current !== null && !self::areAlike($known, $current)) {
-			// Keep it, so that a release that fails is repeated there.
+			// Remember this client before the release, so that a failed release is retried with the same client.
 			$this->clients[$key] = $current;
 			if (self::releaseAt($current, $key, $state['token'])) {
 				return true;
@@ -107,13 +108,16 @@ final class ClientPerKey
 		return $problem === null || $known !== null ? false : throw $problem;
 	}
 
-	/** Lets the release of this Key wait for follow(), if the current client does not have its lock. */
+	/** Lets release() postpone this Key until follow() is called, if the current client does not have its lock. */
 	public function allowPostponing(Key $key): void
 	{
 		$this->postponed[$key] = false;
 	}
 
-	/** Moves a received Key to the tenant that a middleware may just have entered, and completes a waiting release. */
+	/**
+	 * Gives a received Key the client of the tenant that a middleware may just have entered, and completes the Key's
+	 * postponed release.
+	 */
 	public function follow(Key $key): void
 	{
 		$state = $this->postponed[$key] ?? false;
@@ -123,7 +127,8 @@ final class ClientPerKey
 		}
 		$this->clients[$key] = $client;
 		if ($state !== false) {
-			// If Redis fails, the Key keeps its owner token, so that the message's retry releases the lock.
+			// Restore the Key's state during the release. If Redis fails, the Key then keeps its owner token, and the
+			// message's retry releases the lock.
 			$key->setState(KeyState::LOCK, $state);
 			if (self::releaseAt($client, $key, $state['token'])) {
 				unset($this->postponed[$key]);
@@ -133,7 +138,7 @@ final class ClientPerKey
 	}
 
 	/**
-	 * An application's factory may throw outside a tenant.
+	 * Returns the current client, or null if its factory throws, as an application's factory may outside a tenant.
 	 *
 	 * @return T|null
 	 */
@@ -147,13 +152,17 @@ final class ClientPerKey
 		}
 	}
 
-	/** A handler may have entered the tenant itself, and have taken a lock there. */
+	/**
+	 * Tries the release with the client that was chosen last, because a handler may have entered the tenant itself, and
+	 * have taken a lock there.
+	 */
 	private function releaseAtLast(Key $key, #[\SensitiveParameter] string $token): bool
 	{
 		try {
 			return (bool) $this->last?->release(LockName::fit((string) $key), $token);
 		} catch (Throwable) {
-			// The client may be another tenant's, whose outage must not fail this release.
+			// Ignore the error, because this client may belong to another tenant, whose outage must not fail the
+			// release.
 			return false;
 		}
 	}
@@ -163,7 +172,10 @@ final class ClientPerKey
 		return Timeouts::retry($client)->releaseToken($client, LockName::fit((string) $key), $token);
 	}
 
-	/** A service that is not shared is a new object each time, so compare the settings. A fake has none. */
+	/**
+	 * Whether two clients reach the same locks. This compares their settings, because a service that is not shared is a
+	 * new object each time. A fake client has no settings, and so only equals itself.
+	 */
 	private static function areAlike(?LockProvider $one, ?LockProvider $other): bool
 	{
 		if ($one === $other || $one === null || $other === null) {

@@ -13,8 +13,9 @@ use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 
 /**
- * Finds the tenant of a received message's deduplication lock. Messenger releases that lock outside the application's
- * middleware, where the tenant has not been entered yet, or has been left again. This middleware runs inside.
+ * Finds the tenant of a received message's deduplication lock. Messenger releases that lock before or after the
+ * application's middleware, where no tenant is active. This middleware runs inside the application's middleware, while
+ * the tenant is active.
  *
  * @internal
  */
@@ -25,7 +26,10 @@ final class TenantMiddleware implements MiddlewareInterface
 	{
 	}
 
-	/** With onlyDeduplicateInQueue, Messenger releases the lock before the application's middleware has run. */
+	/**
+	 * Allows the release to be postponed, because with onlyDeduplicateInQueue, Messenger releases the lock before the
+	 * application's middleware has entered the tenant.
+	 */
 	public function onReceived(WorkerMessageReceivedEvent $event): void
 	{
 		$stamp = $event->getEnvelope()->last(DeduplicateStamp::class);
@@ -37,7 +41,8 @@ final class TenantMiddleware implements MiddlewareInterface
 	public function handle(Envelope $envelope, StackInterface $stack): Envelope
 	{
 		$stamp = $envelope->last(DeduplicateStamp::class);
-		// The Key of a message that this process dispatches already has the client that took its lock.
+		// Only handle received messages. If this process dispatches the message, its Key already has the client that
+		// took the lock.
 		if ($stamp !== null && $envelope->last(ConsumedByWorkerStamp::class) !== null) {
 			$this->clients->follow($stamp->getKey());
 		}

@@ -10,13 +10,14 @@ use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\LockFactory;
 
 /**
- * A message of a once() callback that has passed the deduplication, until it is clear whether it stays queued.
+ * Tracks a message that a once() callback has dispatched and that has got its deduplication lock, until we know whether
+ * the message stays in its queue.
  *
  * @internal
  */
 final class DeduplicatedMessage
 {
-	/** @var (Closure(): bool)|null whether a rollback could undo the sending. null: none is under way */
+	/** @var (Closure(): bool)|null tells whether a rollback could undo the send; null if no send is under way */
 	private ?Closure $mayBeUndone = null;
 
 	private bool $isElsewhere = false;
@@ -40,7 +41,8 @@ final class DeduplicatedMessage
 			$this->isElsewhere = true;
 			$this->mark->remove();
 		}
-		// A callback may send thousands of messages, and each of these objects stays until the commit.
+		// Free the closure to save memory, because a callback may send thousands of messages, and each of these objects
+		// lives until the commit.
 		$this->mayBeUndone = null;
 	}
 
@@ -50,7 +52,8 @@ final class DeduplicatedMessage
 			return;
 		}
 		if (!$isCommitted) {
-			// If this throws, the mark stays, and the retry sends its message as it does after a kill.
+			// Release the deduplication lock before the mark. If the release throws, the mark stays, and the retry
+			// sends its message anyway, as it does after a killed process.
 			$this->locks->createLockFromKey($this->key, autoRelease: false)->release();
 		}
 		$this->mark->remove();

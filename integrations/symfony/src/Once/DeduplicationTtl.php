@@ -15,8 +15,9 @@ use Symfony\Component\Messenger\Stamp\DeduplicateStamp;
 use Symfony\Component\Messenger\Stamp\DelayStamp;
 
 /**
- * Asks Messenger which TTL it will give a deduplication lock, by running its middleware on a store in memory. Only
- * some versions add the message's delay, and a quorum would refuse a TTL that is guessed too long.
+ * Asks Messenger which TTL it will give a deduplication lock, by running its middleware on an in-memory store. We
+ * cannot compute the TTL, because only some versions add the message's delay, and a quorum would refuse a guess that is
+ * too long.
  *
  * @internal
  */
