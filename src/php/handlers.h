@@ -1,8 +1,8 @@
 /*
  * Finds the catch and finally blocks in compiled PHP code, also after opcache has rearranged its jumps.
  *
- * With opcache, the code after a try block that always returns or throws can look like part of its catch block. For up
- * to ten seconds, only assertHeld() throws there.
+ * With opcache, the code after a try block that always returns or throws can look like part of its catch block. In that
+ * code, a LostException is postponed for up to ten seconds, unless assertHeld() is called.
  */
 #ifndef PHP_REDISLOCK_HANDLERS_H
 #define PHP_REDISLOCK_HANDLERS_H

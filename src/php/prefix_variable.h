@@ -1,7 +1,8 @@
 /*
- * Checks that REDISLOCK_PREFIX does not still have the syntax of a line in a .env file.
+ * Checks that REDISLOCK_PREFIX has no leftover syntax from a .env file, such as quotes or a comment.
  *
- * php.ini does not read \r as a carriage return, so a redislock.prefix with one needs the raw byte between its quotes.
+ * To keep a prefix with a carriage return, put the raw byte between the quotes of redislock.prefix, because php.ini
+ * does not understand \r.
  */
 #ifndef PHP_REDISLOCK_PREFIX_VARIABLE_H
 #define PHP_REDISLOCK_PREFIX_VARIABLE_H

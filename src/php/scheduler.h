@@ -11,7 +11,7 @@
 
 extern zend_class_entry *redislock_ce_scheduler;
 
-/* Call the first function before PHP frees the objects of a request, and the second one afterwards. */
+/* Call _unset() before PHP frees the objects of a request, and _end_request() afterwards. */
 void php_redislock_scheduler_unset(void);
 void php_redislock_scheduler_end_request(void);
 

@@ -27,7 +27,7 @@ final class Promotion
 			}
 			$replicas = $patient->masters->replicas($master);
 		} catch (NoAnswer | RespError) {
-			// ReachCheck or ReplicationCheck reports a master that we cannot examine.
+			// Skip a master that we cannot examine, because ReachCheck or ReplicationCheck reports it.
 			return;
 		}
 		$down = [];
@@ -65,7 +65,7 @@ final class Promotion
 		try {
 			$info = $replica->info('replication');
 		} catch (NoAnswer | RespError) {
-			// ReachCheck or ReplicationCheck reports a replica that we cannot examine.
+			// Skip a replica that we cannot examine, because ReachCheck or ReplicationCheck reports it.
 			return null;
 		}
 		$name = "the replica {$replica->address()}";

@@ -30,7 +30,7 @@ final class Evictions
 	/**
 	 * @param array{fence: ?int, nodes?: array<string, ?string>} $state what inspect() has just returned
 	 * @param int $own the fencing token of the lost lock
-	 * @return string|null null: no eviction can have hidden anybody
+	 * @return string|null the reason, or null if no eviction can have hidden a rival
 	 */
 	public function whyRivalMayBeHidden(array $state, int $own): ?string
 	{

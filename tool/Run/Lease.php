@@ -10,7 +10,7 @@ use RedisLock\Tool\Support\Stop;
 use RedisLock\Tool\Support\Text;
 
 /**
- * The lock of `run`. The extension's thread renews it.
+ * The lock that the `run` command holds. The extension's thread renews it.
  *
  * After Redis has lost the lock, this class looks for another holder. An older copy of our own lock, from a replica or
  * a snapshot, does not count as one. The job is also terminated if we cannot tell:
@@ -25,13 +25,16 @@ final class Lease
 	/** When we took the lock. */
 	private float $taken = 0.0;
 
-	/** How many seconds after the first acquisition the last one came. */
+	/** The seconds between the first acquisition of the lock and the latest one. */
 	private float $acquiredAgainAfter = 0.0;
 
 	/** When the lease ends. Unlike the lock object, this remembers that time after a loss. */
 	private float $endsAt = 0.0;
 
-	/** Why a lost lock was not acquired again. It is reported last, because a full stderr would delay the signal. */
+	/**
+	 * Why a lost lock was not acquired again. release() prints it later, because writing to a full stderr would delay
+	 * the signal to the job.
+	 */
 	private ?string $obstacle = null;
 
 	/** @var array<int, string> the owner token of each of our acquisitions, by its fencing token */
@@ -41,7 +44,7 @@ final class Lease
 	private bool $wasEverOverdue = false;
 	private bool $isBounded = false;
 
-	/** @param \Closure(string, string): void $say event, text */
+	/** @param \Closure(string, string): void $say prints a message, and receives the event's name and the text */
 	public function __construct(
 		private readonly Client $client,
 		private readonly string $name,
@@ -93,7 +96,7 @@ final class Lease
 		$this->noteEnd();
 		$left = $this->lock->remaining();
 		$wasOverdue = $this->isOverdue;
-		// The thread renews when two thirds are left.
+		// Count the renewal as overdue below 60% of the TTL, because the thread renews when two thirds are left.
 		$this->isOverdue = $left > 0 && $left < 0.6 * $this->ttl;
 		if ($this->isOverdue && !$wasOverdue && !$this->isBounded) {
 			$this->wasEverOverdue = true;
@@ -150,7 +153,8 @@ final class Lease
 		if ($this->wasEverOverdue && !$this->isBounded) {
 			$this->explainLoss();
 		}
-		// A job that ends before the next renewal keeps its status and its minimum hold time too.
+		// If the release finds the lock lost, acquire it again. A job that ends before the next renewal notices the
+		// loss then also keeps its exit status and its minimum hold time.
 		$wasHeld = $this->releaseOnce($minHold) || ($this->acquireAgain() && $this->releaseOnce($minHold));
 		if ($this->obstacle !== null) {
 			($this->say)('not-acquired-again', "the lock was not acquired again: $this->obstacle");
@@ -162,7 +166,8 @@ final class Lease
 	private function releaseOnce(float $minHold): bool
 	{
 		$valid = $this->lock->isHeld();
-		// The extension counts from the last acquisition.
+		// Subtract the time before the latest acquisition, because the extension counts the minimum hold time from
+		// there.
 		$minHold -= $this->acquiredAgainAfter;
 		try {
 			return $minHold > 0 ? $this->lock->release(minHold: $minHold) : $this->lock->release();
@@ -178,7 +183,7 @@ final class Lease
 
 	/**
 	 * Acquires a lost lock again, unless somebody has taken or broken it. There is only one attempt for each loss,
-	 * because the job works meanwhile, and Redis may be serving a rival while it fails us.
+	 * because the job keeps running meanwhile, and a rival may reach Redis while our calls fail.
 	 *
 	 * @phpstan-impure
 	 */
@@ -209,8 +214,8 @@ final class Lease
 		if (!$this->hasTimeForCall()) {
 			return $tooLate;
 		}
-		// A rival that has finished and an operator have both used up a fencing token. A smaller one than ours comes
-		// from an old snapshot or a lagging replica.
+		// Look for a larger fencing token, which both a finished rival and an operator's forced release leave behind. A
+		// token smaller than ours comes from an old snapshot or a lagging replica.
 		$previous = (int) $this->fence();
 		$state = $this->client->inspect($this->name);
 		$restored = $this->ownToken($state['token'], $state['fence']);
@@ -222,7 +227,7 @@ final class Lease
 		if ($doubt !== null) {
 			return $doubt;
 		}
-		// A restored lease may be nearly over, and attach() only gets what is left of it.
+		// Renew a restored lock first, because its TTL may be nearly over, and attach() does not extend it.
 		if ($restored !== null && $this->hasTimeForCall()) {
 			$restored = $this->client->renew($this->name, $restored, $this->ttl) ? $restored : null;
 		}
@@ -230,12 +235,14 @@ final class Lease
 			return $tooLate;
 		}
 		Internal::limitRenewal($this->lock, $this->taken + $this->renewFor($this->maxTime) - self::now());
-		// Unlike a release, attach() does not offer the lock to a waiter.
+		// Attach to a restored lock instead of releasing and acquiring it, because a release would offer it to a
+		// waiter.
 		$fence = $restored === null ? $this->lock->acquire() : $this->lock->attach($restored);
 		if ($fence === null) {
 			return $rival;
 		}
-		// Tokens that follow the server's clock leap ahead. Otherwise, a rival's token need not have been larger.
+		// Give up if the token has only grown by one. A token that follows the server's clock jumps much further. If
+		// ours is ahead of that clock, a rival's token may have been smaller than ours.
 		if ($fence <= $previous + 1) {
 			$this->lock->release(confirm: false);
 			return "its fencing token is ahead of the server's clock, so a rival would have left no trace";
@@ -244,8 +251,8 @@ final class Lease
 	}
 
 	/**
-	 * Returns the holder's owner token if a replica or a snapshot has brought back one of our own acquisitions. With
-	 * another fencing token, somebody has attached to it, and may still be working.
+	 * Returns the holder's owner token if a replica or a snapshot has brought back one of our own acquisitions. If the
+	 * fencing token differs, somebody else has attached to that lock and may still be working, so this returns null.
 	 */
 	private function ownToken(#[\SensitiveParameter] ?string $token, ?int $fence): ?string
 	{

@@ -5,24 +5,29 @@ declare(strict_types=1);
 namespace RedisLock\Polyfill;
 
 /**
- * A clock that nobody sets, and that keeps running while the machine is suspended, as a lease in Redis does. hrtime()
- * stops during that time, and the wall clock shows it as a jump.
+ * A monotonic clock that also counts the time in which the machine is suspended, as a TTL in Redis does. hrtime() stops
+ * during a suspension, so we detect one by a jump of the wall clock.
  *
- * If the polyfill cannot read /proc/uptime, it takes a clock that was set forward for a suspended machine. It may then
+ * If the polyfill cannot read /proc/uptime, it mistakes a wall clock that was set forward for a suspension. It may then
  * report a lock as lost too early.
  *
  * @internal
  */
 final class Clock
 {
-	/** Smaller jumps are within the resolution of /proc/uptime. */
+	/**
+	 * The smallest jump of the wall clock that counts, in seconds. /proc/uptime is too coarse to confirm a smaller one.
+	 */
 	private const LEAST_JUMP = 0.02;
 
-	/** How far the wall clock was ahead of hrtime() at the last call, at most. */
+	/** An upper bound on how far the wall clock was ahead of hrtime() at the last call. */
 	private static float $lead = INF;
 	private static float $suspended = 0.0;
 
-	/** In seconds. Each result goes into a variable first: see Call::undisturbed(). */
+	/**
+	 * Returns the time in seconds. Each call's result is stored in a variable before it is used, because PHP can
+	 * otherwise crash if a signal handler throws. See Call::undisturbed().
+	 */
 	public static function now(): float
 	{
 		$before = hrtime(true) / 1e9;
@@ -36,10 +41,13 @@ final class Clock
 		return $after + self::$suspended;
 	}
 
-	/** Linux can tell a suspension from a clock that was set. Elsewhere, a lease rather ends too early than too late. */
+	/**
+	 * Adds a jump of the wall clock to the suspended time. On Linux, /proc/uptime tells a suspension from a clock that
+	 * was set. Elsewhere every jump counts, because it is safer for a lock to expire too early than too late.
+	 */
 	private static function count(float $jump, float $awake): void
 	{
-		// The warning of open_basedir would reach the application's error handler even with an @.
+		// Skip the file under open_basedir, whose warning would reach the application's error handler even with an @.
 		$isReadable = function_exists('file_get_contents') && function_exists('ini_get') && !ini_get('open_basedir');
 		$uptime = $isReadable && PHP_OS_FAMILY === 'Linux' ? @file_get_contents('/proc/uptime') : false;
 		$uncounted = $uptime === false ? INF : (float) $uptime - $awake - self::$suspended;

@@ -1,6 +1,7 @@
 /*
- * When a server is silent, all fibers that need it share one probe, and suspend until it is answered. If each fiber
- * sent its own command, each in turn would block the loop for a whole timeout.
+ * When a server does not answer, all fibers that need it share one probe (a test connection), and suspend until the
+ * server answers the probe. If each fiber sent its own command, each in turn would block the event loop for a whole
+ * timeout.
  *
  * If one fiber finds that Redis refuses connections, or that a quorum has no majority, the fibers whose wait has ended
  * get a ConnectionException or QuorumException without sending a command.
@@ -39,7 +40,8 @@ static void check_probe(rl_call *call)
 	}
 	moment = rl_call_now(call);
 	if (probe == NULL || rl_connection_receive(probe, &nothing) == RL_FAILED) {
-		/* The server is no longer silent. This failure took no time, so each fiber can try and get its own error. */
+		/* Stop treating the server as silent. The probe has failed at once instead of timing out, so each fiber can try
+		 * the server and get its own error. */
 		rl_pool_note_failure(pool, call->server, false, moment);
 		rl_pool_drop(pool, probe);
 		return;
@@ -129,7 +131,8 @@ bool rl_call_await_recovery(rl_call *call, int64_t until, rl_exchange *exchange)
 			break;
 		}
 		if (health == NULL || !health->silent) {
-			/* The call may use the probe's connection, which is new enough to be trusted. */
+			/* Clear the call's failure, so that it may use the probe's connection, which is new enough to be trusted.
+			 */
 			call->failed = NULL;
 			return true;
 		}

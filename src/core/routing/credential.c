@@ -1,8 +1,10 @@
 /*
- * The login callback cannot run during an automatic release, or while an exception leaves synchronized(). These
- * releases use a connection even after idle_timeout, so a connection that needed the callback stays open until it is
- * replaced or the request ends. If a gateway has silently dropped that connection, the job's exception arrives one
- * timeout later. With the callback, up to 64 idle connections stay open.
+ * Copies and frees the credentials that the login callback returns.
+ *
+ * That callback cannot run during an automatic release, or while an exception leaves synchronized(). These releases
+ * therefore reuse a connection even after idle_timeout, and a connection that needed the callback stays open until it
+ * is replaced or the request ends. If a gateway has silently dropped that connection, the job's exception arrives one
+ * timeout later. With a login callback, up to 64 idle connections stay open.
  */
 #include "rl_credential.h"
 

@@ -28,7 +28,7 @@ final class LockRows
 	}
 
 	/**
-	 * Shuts out earlier holders, in a transaction of its own.
+	 * Records the fencing tokens in a transaction of its own, which shuts out earlier holders.
 	 *
 	 * @param bool $chains the next transaction begins with this one's end. Never with a replica
 	 * @param list<string> $then statements that follow, in the same message unless a replica must catch up first

@@ -24,7 +24,7 @@ use WeakMap;
  */
 final class TestTransaction
 {
-	/** Follows the refusal of an open transaction if the locks are real. */
+	/** The sentence that is appended to the error about an open transaction if the locks are real. */
 	public const NO_FAKE = '. In a test that runs in a transaction, pass a FakeClient, and set its transactionLevel';
 
 	private const UNDECLARED = '. If the test itself has opened the transaction, set transactionLevel on the '
@@ -37,7 +37,10 @@ final class TestTransaction
 	{
 	}
 
-	/** A further transaction belongs to the code under test, where real locks would refuse the call. */
+	/**
+	 * Whether the innermost open transaction is the test's own. A transaction inside it belongs to the code under test,
+	 * and real locks would refuse a call there.
+	 */
 	public function isInnermost(RawConnection $raw): bool
 	{
 		return $this->client->transactionLevel === $this->source->levelInTest()
@@ -51,7 +54,7 @@ final class TestTransaction
 		return isset(self::$inCallback[$raw->pdo()]) ? '' : sprintf(self::UNDECLARED, $this->source->levelInTest());
 	}
 
-	/** Keeps a second Fenced from joining the transaction of this work, which real locks would not allow either. */
+	/** Wraps the work so that a second Fenced cannot join its transaction, which real locks would not allow either. */
 	public function exclusive(RawConnection $raw, Closure $work): Closure
 	{
 		return static function () use ($raw, $work): void {

@@ -9,17 +9,18 @@ use RedisLock\Pdo\Dialect\Dialect;
 use RedisLock\Pdo\Dialect\TenantTag;
 
 /**
- * A lock's row as one holder sees it. If the holder has a TenantTag, the tokens of other tenants are hidden from it.
+ * Builds the statements for a lock's row in the fence table, for one holder. If the holder has a TenantTag, the tokens
+ * of other tenants are hidden from it.
  *
- * The statements for such a holder have a short form, which costs much less. If the short check passes, the result is
- * that of the long form. If it fails, only the long form can tell a successor from another tenant.
+ * The statements for such a holder have a long form and a much cheaper short form. If the short check passes, the long
+ * check would pass too. If it fails, only the long form can tell a successor from another tenant.
  *
- * A tenant's claim in its own transaction first tries the short form, which only raises a row with its own tag, and
- * then checks for exactly its token. MySQL and SQLite do the same for the check at the commit. On PostgreSQL, that
- * check always has the long form, because a failed statement would abort the job's transaction.
+ * A tenant's claim in its own transaction first tries the short form, which only raises a row that has the tenant's
+ * tag, and then checks for exactly its token. MySQL and SQLite do the same for the check at the commit. On PostgreSQL,
+ * that check always has the long form, because a failed statement would abort the job's transaction.
  *
- * Once the long form has succeeded where the short one failed, as it does after another tag or none, the connection
- * only uses the long form. PostgreSQL logs that one failure.
+ * If the short form fails and the long form succeeds, as when the row has another tag or none, the connection only uses
+ * the long form from then on. PostgreSQL logs that one failure.
  *
  * @internal
  */
@@ -40,7 +41,7 @@ final class LockRow
 		};
 	}
 
-	/** @return list<string> the statements that fail unless that token is the largest, and share the row */
+	/** @return list<string> statements that share-lock the row, and fail unless the holder's token is the largest */
 	public function check(bool $short = false): array
 	{
 		$claim = $this->claim;
@@ -50,7 +51,7 @@ final class LockRow
 	}
 
 	/**
-	 * Returns the largest token that concerns the holder.
+	 * Returns the largest token that can reject the holder. Tokens of other tenants do not count.
 	 *
 	 * @param array{int, int}|null $row a result of Dialect::read() that is still valid
 	 */

@@ -7,7 +7,8 @@ namespace RedisLock\Symfony\Config;
 use RedisLock\Pdo\Console\Finding;
 
 /**
- * Knows whether Messenger would delete a message that fails, and so whether a refusal would lose it.
+ * Knows whether Messenger would delete a message that fails. If so, an exception from the bundle would lose the
+ * message.
  *
  * For example, dispatch() throws if a stamp would drop a protection of the attribute, such as minHold or a longer ttl.
  * It only logs a warning where an exception would lose work: in a worker without a failure transport, and inside once()
@@ -20,7 +21,7 @@ final class FailureTransports
 	public const REMEDY = 'Set framework.messenger.failure_transport. If your broker keeps rejected messages itself, '
 		. 'set redislock.fence_writes to true instead.';
 
-	/** @param Settings $unprotected the DSN of each transport that has no failure transport and is none, by name */
+	/** @param Settings $unprotected the DSN of each transport that neither has nor is a failure transport, by name */
 	public function __construct(private readonly Settings $unprotected)
 	{
 	}
@@ -28,7 +29,8 @@ final class FailureTransports
 	public function isMissingFor(string $transport): bool
 	{
 		$dsn = $this->unprotected->get($transport);
-		// These two stand in for a queue in development and tests, and keep no message anyway.
+		// Ignore the sync and in-memory transports, which replace a queue in development and tests, and store no
+		// message anyway.
 		return is_string($dsn) && preg_match('~^(sync|in-memory)://~', $dsn) !== 1;
 	}
 

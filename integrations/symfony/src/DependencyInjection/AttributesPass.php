@@ -33,7 +33,7 @@ final class AttributesPass implements CompilerPassInterface
 		}
 	}
 
-	/** @return list<string> each place where something other than a message's class names a lock */
+	/** @return list<string> each place outside a message's class that declares a lock */
 	private static function misplaced(ContainerBuilder $container): array
 	{
 		/** @var list<string> $handled */

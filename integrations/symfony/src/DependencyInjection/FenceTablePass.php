@@ -36,11 +36,11 @@ final class FenceTablePass implements CompilerPassInterface
 			return;
 		}
 		if ($container->getParameter(self::BY_DEFAULT) && $container->hasDefinition(Databases::class)) {
-			// This adds the table to Doctrine's schema.
+			// Add the fence table to Doctrine's schema.
 			Arguments::replace($container->getDefinition(Databases::class), 'areConfigured', true);
 		}
 		if ($container->hasDefinition(Readiness::class)) {
-			// This makes each worker check for the table when it starts.
+			// Make each worker check for the fence table when it starts.
 			Arguments::replace($container->getDefinition(Readiness::class), 'isNeeded', true);
 			if ($container->hasDefinition(Findings::class)) {
 				$transports = new Reference(FailureTransports::class);

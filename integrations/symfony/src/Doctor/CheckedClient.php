@@ -10,8 +10,8 @@ use RedisLock\Client;
 use RedisLock\Common\Support\Capabilities;
 
 /**
- * Gives the Client service to a service of the bundle that is about to take a lock. The first call logs each setting
- * that does not reach this client.
+ * Gives the Client service to a service of the bundle that is about to take a lock. The first call logs each of the
+ * bundle's settings that this client ignores.
  *
  * @internal
  */

@@ -18,32 +18,37 @@ use RedisLock\Symfony\Locks\TaskLease;
 use RedisLock\Symfony\LockStore;
 
 /**
- * Decides which of the bundle's settings reach a resource of framework.lock that has its own DSN or client, and reports
- * the others. Applying those would move the resource's keys, or make a call fail that succeeds without them.
+ * Decides which of the bundle's settings apply to a resource of framework.lock that has its own DSN or client, and
+ * reports the other settings. Applying them would move the resource's keys, or make a call fail that succeeds without
+ * them.
  *
- * The bundle's timeout and retry_for apply to a resource in framework.lock if they are longer than their defaults,
- * unless the DSN or php.ini sets its own.
+ * The bundle's timeout and retry_for apply to such a resource if they are longer than their defaults, unless the DSN or
+ * php.ini sets its own.
  *
  * @internal
  */
 final class Resources
 {
-	/** The settings that such a resource's store never gets, with the values that it has instead. */
+	/** The settings that never apply to a resource with its own DSN or client, and the values that it uses instead. */
 	private const STORE_DEFAULTS = [
 		'initial_ttl' => Durations::DEFAULTS['initial_ttl'], 'max_wait' => null, 'hand_over' => true,
 	];
 
-	/** The longest of each that a Client accepts, in seconds. */
+	/** The largest value that a Client accepts for each of these settings, in seconds. */
 	private const TIMEOUTS = ['connect_timeout' => 3600.0, 'timeout' => 3600.0, 'retry_for' => 86400.0];
 
 	public function __construct(private readonly Settings $settings)
 	{
 	}
 
-	/** The bundle's connect_timeout, timeout or retry_for, if it gives the resource more time than the default. */
+	/**
+	 * Returns the bundle's connect_timeout, timeout or retry_for if it gives the resource more time than the default,
+	 * and null otherwise.
+	 */
 	public function longer(string $name, Dsn $dsn): ?float
 	{
-		// Without a timeout, the resource already tries to connect for as long as Symfony's own store would.
+		// Ignore connect_timeout unless timeout is set too. Without a timeout, the resource already tries to connect
+		// for as long as Symfony's own store would.
 		if ($name === 'connect_timeout' && $this->settings->get('timeout') === null) {
 			return null;
 		}
@@ -88,7 +93,7 @@ final class Resources
 	/** @return list<Report> */
 	public function withClient(): array
 	{
-		// The bundle's own store may be on another server than that Client.
+		// Do not advise the bundle's own store, because it may use a different server than this Client.
 		$remedy = 'Name a LockStore service there instead, and pass it the same Client and the value of the setting.';
 		return self::reports('names a Client', array_fill_keys($this->changedStoreSettings(), $remedy));
 	}
@@ -108,7 +113,7 @@ final class Resources
 	/** @return iterable<Report> */
 	public function ofUnusedSettings(Wiring $wiring): iterable
 	{
-		// A DSN whose variable is missing here may be ours.
+		// Count an unresolved DSN (null) as possibly ours, because its environment variable may only be missing here.
 		$mayBeOurs = static fn (?string $resource): bool => $resource === null || Dsn::isOurs($resource)
 			|| in_array($resource, ['redislock', Client::class, LockStore::class], true);
 		$isMigrating = (bool) $this->settings->get('migrate_from.lock');
@@ -144,7 +149,10 @@ final class Resources
 		return $changed;
 	}
 
-	/** A value in the DSN or in php.ini is the user's choice for this resource. */
+	/**
+	 * Whether the resource ignores one of the bundle's timeouts. A value in the DSN or in php.ini is not reported,
+	 * because it is the user's own choice for this resource.
+	 */
 	private function losesTimeout(string $name, Dsn $dsn): bool
 	{
 		$seconds = $this->settings->get($name);
@@ -163,7 +171,7 @@ final class Resources
 			$bundle = new Prefix(true, $this->settings->dsn(), $this->settings->get('prefix'));
 			return $bundle->get() !== (new Prefix(true))->get();
 		} catch (InvalidArgumentException) {
-			// The resource does not need a valid redislock.dsn.
+			// Report nothing, because a resource with its own DSN works even if redislock.dsn is invalid.
 			return false;
 		}
 	}

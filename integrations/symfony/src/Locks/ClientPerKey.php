@@ -62,7 +62,7 @@ final class ClientPerKey
 	}
 
 	/**
-	 * Gives the Key the client of this moment. Call it before each new acquisition.
+	 * Assigns the current client to the Key. Call this before each new acquisition.
 	 *
 	 * @return bool whether the Key had a client with other settings
 	 */

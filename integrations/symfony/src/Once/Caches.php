@@ -13,11 +13,11 @@ use Symfony\Component\Cache\Adapter\ProxyAdapter;
 use Throwable;
 
 /**
- * Doctrine fills its shared caches without waiting for the commit. This keeps a retry from finding values there that
- * were rolled back.
+ * Keeps a retry from finding rolled-back values in Doctrine's shared caches, which Doctrine fills without waiting for
+ * the commit.
  *
- * It empties the regions of the second-level cache after a rollback, but a process that is killed before its commit
- * leaves uncommitted values there.
+ * This class empties the regions of the second-level cache after a rollback, but a process that is killed before its
+ * commit leaves uncommitted values there.
  *
  * @internal
  */
@@ -41,7 +41,8 @@ final class Caches
 				$configuration->setResultCache(new class ($pool) extends ProxyAdapter {
 					public function save(CacheItemInterface $item): bool
 					{
-						// Only refuse during once(), because a query that the callback created keeps this pool.
+						// Only refuse to save during once(), because a query object that the callback has created keeps
+						// using this pool afterwards.
 						return OnceCall::current() === [] && parent::save($item);
 					}
 				});
@@ -72,7 +73,8 @@ final class Caches
 					$manager->getCache()?->evictQueryRegions();
 				});
 			} catch (Throwable) {
-				// This must not hide the cause of the rollback. Symfony's pools log their own failures.
+				// Ignore the error, so that it does not hide the cause of the rollback. Symfony's pools log their own
+				// failures.
 			}
 		}
 	}

@@ -13,13 +13,14 @@ use RedisLock\Symfony\Reload\Table;
 use RedisLock\Symfony\Reload\Unflushed;
 
 /**
- * A postLoad listener that decodes a column makes every flush write the loaded value again. For one flush, this records
- * the decoded value as the loaded one, if its entity was only read and its row has another value by now.
+ * Keeps one flush from overwriting a newer value in a column that a postLoad listener decodes. Doctrine mistakes the
+ * decoded value for a change, so every flush writes it again. If the entity was only read, and its row has a different
+ * value by now, this class stores the decoded value as the original data during that flush.
  *
- * It cannot do so in advance and for good, as ConvertedValues does. A listener that encodes the column in preFlush
- * relies on the original data, and one that fills in a missing value relies on the write.
+ * Unlike ConvertedValues, it cannot replace the original data permanently. A listener that encodes the column in
+ * preFlush relies on the original data, and a listener that fills in a missing value relies on the write.
  *
- * The flush of once() still saves what a listener has changed in an entity that the callback loads. It spares a newer
+ * The flush of once() still saves what a listener has changed in an entity that the callback loads. It keeps a newer
  * value of a decoded column, unless the work changes that entity, or the column is encoded in preFlush.
  *
  * @internal
@@ -40,7 +41,8 @@ final class DecodedColumns
 		$listeners = [];
 		try {
 			foreach ($managers as $manager) {
-				// Search before the flush, because this calls postLoad listeners, which could undo those of preFlush.
+				// Search before the flush, because find() calls postLoad listeners, which could undo the changes of
+				// preFlush listeners.
 				$decoded = self::find($manager);
 				if ($decoded !== []) {
 					$listener = $listeners[] = new self($manager, $decoded);
@@ -55,7 +57,10 @@ final class DecodedColumns
 		}
 	}
 
-	/** Runs after the application's listeners, and skips an entity that they have encoded or changed. */
+	/**
+	 * Stores the decoded values as the original data. It runs after the application's listeners, and skips an entity
+	 * that they have encoded or changed.
+	 */
 	public function preFlush(): void
 	{
 		$unit = $this->manager->getUnitOfWork();
@@ -91,7 +96,8 @@ final class DecodedColumns
 	/** @param ClassMetadata<object> $class */
 	private static function mayDecode(EntityManagerInterface $manager, ClassMetadata $class): bool
 	{
-		// The entity's own preFlush listeners would encode the column after ours has run.
+		// Skip a class with its own preFlush callbacks or listeners, because they would encode the column after our
+		// listener has run.
 		return Unflushed::hasLoadListener($manager, $class)
 			&& !isset($class->lifecycleCallbacks[Events::preFlush])
 			&& !isset($class->entityListeners[Events::preFlush]);
@@ -109,7 +115,8 @@ final class DecodedColumns
 	}
 
 	/**
-	 * Locks the row, as the flush is about to do, so that it cannot change in between.
+	 * Whether the row's columns differ from the loaded values. This locks the row, as the flush is about to do, so that
+	 * it cannot change in between.
 	 *
 	 * @param array<string, mixed> $loaded
 	 */

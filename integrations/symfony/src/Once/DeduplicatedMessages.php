@@ -21,21 +21,21 @@ use Symfony\Component\Messenger\Stamp\SentStamp;
 use WeakMap;
 
 /**
- * A rollback of once() removes a message from doctrine://, but not the lock of its DeduplicateStamp, so Symfony would
- * drop the retry's message as a duplicate.
+ * Releases the deduplication lock of a message that a rollback of once() has removed from doctrine://. If the lock of
+ * its DeduplicateStamp stayed, Symfony would drop the retry's message as a duplicate.
  *
- * A rollback therefore releases that lock, unless the message was seen to go elsewhere: Messenger has reported it as
- * sent, and the sending has left nothing in a transaction. So an unknown way of sending repeats a message instead of
- * losing it.
+ * The lock is only kept if the message is known to survive the rollback: Messenger has reported it as sent, and the
+ * send has left nothing in a transaction. An unknown kind of transport therefore repeats a message instead of losing
+ * it.
  *
- * LazyDeduplication reports each lock that a known middleware takes. For any other middleware, the mark is set in
- * dispatch_after_current_bus, and the lock is found in Messenger's event before the sending. This assumes the lock
- * factory of Symfony's own service.
+ * LazyDeduplication reports each lock that a known middleware takes. For any other middleware, the Mark is set in
+ * dispatch_after_current_bus, and the lock is found in Messenger's event before the send. This assumes the lock factory
+ * of Symfony's own service.
  *
- * The sending has left something in a transaction if an entity was persisted between Messenger's two events, or if a
+ * A send has left something in a transaction if an entity was persisted between Messenger's two events, or if a
  * connection that is still in a transaction has written or may have called a function. A batch that mixes a broker with
- * doctrine:// is therefore repeated. Messenger 7.3 has no event after the sending, so the end of the dispatch stands in
- * for it. We cannot see a transport that writes through the native PDO object, by changing a managed entity, or after
+ * doctrine:// is therefore repeated. Messenger 7.3 has no event after the send, so we use the end of the dispatch
+ * instead. We cannot see a transport that writes through the native PDO object, by changing a managed entity, or after
  * its send() has returned.
  *
  * @internal
@@ -48,18 +48,18 @@ final class DeduplicatedMessages
 	/** @var WeakMap<OnceCall, array<string, Mark>> by the name of the deduplication lock */
 	private WeakMap $marks;
 
-	/** @var array<int, DeduplicatedMessage> those that are not yet reported as sent, by the object id of their key */
+	/** @var array<int, DeduplicatedMessage> messages not yet reported as sent, by the object ID of their key */
 	private array $unsent = [];
 
-	/** @param LockFactory|null $locks that of Symfony's own service. We assume it for a middleware that we cannot see */
+	/** @param LockFactory|null $locks the factory of Symfony's own middleware, also assumed for an unknown one */
 	public function __construct(private readonly ?LockFactory $locks)
 	{
 		$this->marks = new WeakMap();
 	}
 
 	/**
-	 * Sets the mark at the start of a bus, because the container does not show every middleware that deduplicates.
-	 * onSend() then finds the lock that such a middleware has taken.
+	 * Sets the message's Mark before the bus runs, because we cannot find every deduplicating middleware in the
+	 * container. onSend() then finds the lock that an unknown middleware has taken.
 	 *
 	 * @param Closure(Envelope): Envelope $dispatch
 	 */
@@ -77,7 +77,7 @@ final class DeduplicatedMessages
 		}
 	}
 
-	/** @param LockFactory $locks that of the middleware */
+	/** @param LockFactory $locks the middleware's lock factory */
 	public function deduplicate(
 		MiddlewareInterface $middleware,
 		LockFactory $locks,
@@ -92,12 +92,13 @@ final class DeduplicatedMessages
 		$isDropped = true;
 		$rest = function (Envelope $locked) use ($call, $locks, $envelope, $mark, $stack, &$isDropped): Envelope {
 			$isDropped = false;
-			// Messenger may have replaced the stamp. Only the new key has the lock's owner token.
+			// Read the stamp again, because Messenger may have replaced it, and only the new key has the lock's owner
+			// token.
 			$key = ($locked->last(DeduplicateStamp::class) ?? self::stamp($envelope))->getKey();
 			$this->follow($call, $key, $locks, $mark);
 			return $this->afterDispatch($stack->next()->handle($locked, $stack));
 		};
-		// An acquire that throws may have taken the lock, so the mark then stays.
+		// Leave the mark in place if the middleware throws, because a failed acquire may still have taken the lock.
 		$result = $middleware->handle($envelope, ClosureMiddleware::stack($rest));
 		if ($isDropped) {
 			$mark->remove();
@@ -110,7 +111,7 @@ final class DeduplicatedMessages
 		$envelope = $event->getEnvelope();
 		$call = self::callOf($envelope);
 		if ($call !== null && $this->locks !== null && $this->find($envelope) === null) {
-			// No wrapped middleware has seen this message.
+			// Start tracking the message here, because it has passed no middleware that LazyDeduplication wraps.
 			[, $mark] = $this->mark($call, $envelope, $this->locks);
 			$this->follow($call, self::stamp($envelope)->getKey(), $this->locks, $mark);
 		}
@@ -127,7 +128,7 @@ final class DeduplicatedMessages
 	{
 		$takesLock = $envelope->last(DeduplicateStamp::class) !== null
 			&& ($envelope->last(ReceivedStamp::class) === null || isset($envelope->all()[self::REDISPATCH]));
-		// Most requests need not load that class.
+		// Check without autoloading, so that requests that never call once() do not load OnceCall.
 		return $takesLock && class_exists(OnceCall::class, autoload: false) ? OnceCall::innermost() : null;
 	}
 
@@ -142,7 +143,7 @@ final class DeduplicatedMessages
 	 * Adds a user to the message's mark. The caller or its DeduplicatedMessage removes that user. A dispatch can come
 	 * here from dispatch(), and then from deduplicate() or onSend(), so the mark stays until the last of them is done.
 	 *
-	 * @return array{Envelope, Mark} the message has another key if a dead attempt may hold the lock of its own
+	 * @return array{Envelope, Mark} the envelope has a new key if a killed attempt may still hold the original lock
 	 */
 	private function mark(OnceCall $call, Envelope $envelope, LockFactory $locks): array
 	{
@@ -171,7 +172,10 @@ final class DeduplicatedMessages
 		$mark->extend($key->getRemainingLifetime());
 	}
 
-	/** Messenger 7.3 has no MessageSentToTransportsEvent. It has no batches either, so the result stands in for it. */
+	/**
+	 * Treats a SentStamp on the result as the report of the send on Messenger 7.3, which has no
+	 * MessageSentToTransportsEvent. That version has no batches either, so the message has really been sent.
+	 */
 	private function afterDispatch(Envelope $result): Envelope
 	{
 		if (!class_exists(MessageSentToTransportsEvent::class) && $result->last(SentStamp::class) !== null) {

@@ -11,18 +11,18 @@ use Symfony\Component\Lock\LockFactory;
 use Symfony\Component\Lock\LockInterface;
 
 /**
- * A killed process releases no deduplication lock. A second lock, named after the ID of once(), therefore marks each
- * uncommitted message. If a callback finds its own mark, the attempt that left it cannot have committed, or the
- * callback would not run. That says nothing about a dispatch after once(), which therefore gets no mark.
+ * A second lock that marks a deduplicated message as not committed yet, because a killed process does not release its
+ * deduplication lock. The mark is named after the ID of once(). If a callback finds its own mark, the attempt that left
+ * the mark cannot have committed, or the callback would not run.
  *
  * The mark has the deduplication lock's TTL, because a store may refuse a longer one, and is refreshed once that lock
- * is taken. A retry that finds the mark gives its stamp a key with a random suffix, which neither the dead attempt nor
- * a later one can hold. That message therefore does not count as a duplicate of others with the original key.
+ * is taken. A retry that finds the mark gives its stamp a key with a random suffix, which neither the killed attempt
+ * nor a later one can hold. That message therefore does not count as a duplicate of others with the original key.
  *
- * A dispatch after once() also follows a skipped callback. A mark that it found could therefore belong to a living
- * process, and overlapping deliveries would each queue a copy.
+ * A dispatch after once() gets no mark, because it also runs if the callback was skipped. A mark that it found could
+ * belong to a living process, and overlapping deliveries would each queue a copy.
  *
- * The killed attempt's stamp keeps discarding other messages until its TTL ends, as does that of a message which
+ * The killed attempt's stamp keeps discarding other messages until its TTL ends. So does the stamp of a message that
  * dropIfHeld has discarded. A shorter TTL ends this sooner, but lets duplicates in while a message waits in its queue.
  *
  * @internal
@@ -30,12 +30,15 @@ use Symfony\Component\Lock\LockInterface;
 final class Mark
 {
 	/**
-	 * Once a dead attempt's mark is found, this name replaces that of the deduplication lock, which it may still hold.
-	 * No later attempt uses the same name, so a lock with it may outlive that mark.
+	 * The new name for the deduplication lock if a killed attempt's mark was found, because that attempt may still hold
+	 * the original lock. No later attempt uses the new name, so it does no harm if this lock outlives the mark.
 	 */
 	public ?string $substitute = null;
 
-	/** Workers of different releases find each other's marks by this name. */
+	/**
+	 * The name of the mark's lock. Keep its format, because workers of different releases find each other's marks by
+	 * it.
+	 */
 	private readonly string $name;
 
 	private ?LockFactory $locks = null;
@@ -54,8 +57,9 @@ final class Mark
 	}
 
 	/**
-	 * Adds a user, even if a dead attempt holds the mark. The mark has the store of the deduplication lock, and moves
-	 * if a later user names another one. It also has that lock's TTL, because a quorum might refuse a longer one.
+	 * Acquires the mark, and counts one more user, even if a killed attempt holds the mark. The mark uses the store of
+	 * the deduplication lock, and moves if a later user passes another factory. It also uses that lock's TTL, because a
+	 * quorum might refuse a longer one.
 	 */
 	public function set(LockFactory $locks, ?float $ttl): void
 	{
@@ -68,28 +72,30 @@ final class Mark
 				$this->substitute = "$this->resource:" . bin2hex(random_bytes(8));
 			}
 		} elseif ($this->ttl < $ttl) {
-			// A middleware has delayed the message since the mark was set, or this is another message.
+			// Extend the mark to the longer TTL. Either a middleware has delayed the message since the mark was set, or
+			// this is another message with the same key.
 			$this->extend($ttl);
 		}
 		$this->users++;
 	}
 
 	/**
-	 * Call it after the deduplication lock was taken, so that the mark does not expire first.
+	 * Refreshes the mark. Call this after the deduplication lock was taken, so that the mark does not expire first.
 	 *
 	 * @param float|null $seconds how long that lock lasts. The mark's TTL never gets shorter
 	 */
 	public function extend(?float $seconds): void
 	{
 		try {
-			// Without a TTL, the store chooses one, and Symfony cannot refresh the lock.
+			// Skip a mark without a TTL, because the store then chooses the TTL, and Symfony cannot refresh the lock.
 			if ($this->ttl) {
 				$ttl = max($this->ttl, $seconds ?? 0.0);
 				$this->lock?->refresh($ttl);
 				$this->ttl = $ttl;
 			}
 		} catch (LockConflictedException) {
-			// The mark has expired. That only matters if the process is killed, so it must not fail the dispatch.
+			// Ignore an expired mark. The mark is only needed if the process is killed, so its loss must not fail the
+			// dispatch.
 		}
 	}
 
@@ -105,7 +111,8 @@ final class Mark
 		try {
 			$this->lock?->release();
 		} catch (LockReleasingException) {
-			// A mark that stays can only repeat a message, so this must not fail the callback. The lock logs it.
+			// Do not fail the callback, because a leftover mark can at worst repeat a message. Symfony's Lock logs the
+			// error.
 		}
 		$this->lock = null;
 	}

@@ -27,7 +27,7 @@ final class UnsavedChanges
 {
 	private string $id = '';
 
-	/** @var array<int, EntityManagerInterface> those that once() has used during this message */
+	/** @var array<int, EntityManagerInterface> the entity managers that once() has used during this message */
 	private array $managers = [];
 
 	/** @var array<string> */
@@ -60,7 +60,7 @@ final class UnsavedChanges
 		try {
 			$this->changes = Unflushed::in($this->managers, onlyCertain: true);
 		} catch (Throwable) {
-			// An exception would stop the worker before it acknowledges the finished message.
+			// Ignore the error, because an exception would stop the worker before it acknowledges the finished message.
 			return;
 		}
 		foreach ($this->changes === [] ? [] : $this->managers as $manager) {
