@@ -7,16 +7,16 @@ declare(strict_types=1);
 use Illuminate\Contracts\Debug\ExceptionHandler;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Symfony\Config\ClientFactory;
-use RedisLock\Symfony\Handling\KeptLocks;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Tests\Support\BareMiddleware;
 use Symfony\Component\DependencyInjection\ServiceLocator;
 use Symfony\Component\Messenger\Handler\HandlersLocator;
 use Symfony\Component\Messenger\MessageBus;
 use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
+
+require_once __DIR__ . '/../../symfony/tests/Support/BareMiddleware.php';
 
 const PREFIX = 'table:';
 const NAME = 'job';
@@ -49,13 +49,10 @@ function run_in_symfony(string|array $servers, float $lease, Closure $work): arr
 			}
 		}
 	};
-	$locking = new LockMiddleware(
+	$locking = BareMiddleware::create(
 		ClientFactory::create($servers, PREFIX),
 		new Requirements($lease, 0.0),
-		new KeptLocks(),
-		new Backoff(),
 		new ServiceLocator([]),
-		null,
 		logger: $log,
 	);
 	$handling = new HandleMessageMiddleware(new HandlersLocator([stdClass::class => [$work]]));

@@ -32,7 +32,7 @@ final class GatedStack implements StackInterface, MiddlewareInterface
 	private bool $isUnsent = false;
 	private bool $isOpen = false;
 
-	/** @param bool $mayLackGate the bus may be built by hand, and has no locator that says which messages are sent */
+	/** @param bool $mayLackGate the bus may be built by hand, without a LockGate */
 	public function __construct(
 		private readonly Gatekeeper $locks,
 		private StackInterface $stack,

@@ -27,13 +27,11 @@ final class Routing
 	];
 
 	/**
-	 * @param SendersLocatorInterface|null $sendersOfMessage only for a bus that is built by hand
 	 * @param SendersLocatorInterface|null $routing for a bus with a LockGate: says whether a message has a transport
 	 * @param (Closure(): Settings)|null $transports their DSNs by name, which reveal a decorated sync:// transport
 	 * @param (Closure(): FailureTransports)|null $failureTransports
 	 */
 	public function __construct(
-		public readonly ?SendersLocatorInterface $sendersOfMessage,
 		private readonly ?SendersLocatorInterface $routing = null,
 		private readonly ?Closure $transports = null,
 		private readonly ?Closure $failureTransports = null,
@@ -51,8 +49,7 @@ final class Routing
 		if ($this->routing !== null && array_intersect_key(self::FORWARDING_STAMPS, $envelope->all()) !== []) {
 			return false;
 		}
-		return $envelope->last(ReceivedStamp::class) !== null
-			|| ($this->sendersOfMessage !== null && [...$this->sendersOfMessage->getSenders($envelope)] === []);
+		return $envelope->last(ReceivedStamp::class) !== null;
 	}
 
 	public function isSynchronous(Envelope $envelope): bool

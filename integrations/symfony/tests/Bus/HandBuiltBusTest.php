@@ -8,14 +8,12 @@ use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\TestCase;
 use Psr\Log\AbstractLogger;
 use RedisLock\Symfony\Config\ClientFactory;
-use RedisLock\Symfony\Handling\KeptLocks;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\RedisLockSymfonyBundle;
-use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Tests\Support\BareMiddleware;
 use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
 use stdClass;
@@ -59,7 +57,7 @@ final class HandBuiltBusTest extends TestCase
 
 	public static function middlewares(): array
 	{
-		return [['with a locator'], ['without a locator'], ['of the bundle']];
+		return [['bare'], ['of the bundle']];
 	}
 
 	#[DataProvider('middlewares')]
@@ -121,13 +119,10 @@ final class HandBuiltBusTest extends TestCase
 			$this->runs[] = [Redis::shared()->command('EXISTS', 'hand'), $lock?->name];
 		};
 		return new MessageBus([
-			$kind === 'of the bundle' ? self::$container->get('middleware') : new LockMiddleware(
+			$kind === 'of the bundle' ? self::$container->get('middleware') : BareMiddleware::create(
 				ClientFactory::create(Redis::shared()->dsn, ''),
 				new Requirements(60, 0, 600),
-				new KeptLocks(),
-				new Backoff(),
 				$senders,
-				$kind === 'with a locator' ? $locator : null,
 			),
 			...$others,
 			new SendMessageMiddleware($locator),

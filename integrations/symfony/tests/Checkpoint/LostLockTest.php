@@ -10,15 +10,13 @@ use PHPUnit\Framework\TestCase;
 use Random\Engine\Mt19937;
 use Random\Randomizer;
 use RedisLock\LostException;
-use RedisLock\Symfony\Handling\KeptLocks;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
 use RedisLock\Symfony\Tests\App\Libraries;
 use RedisLock\Symfony\Tests\App\Message\BatchJob;
 use RedisLock\Symfony\Tests\App\Message\LibraryJob;
 use RedisLock\Symfony\Tests\Support\App;
+use RedisLock\Symfony\Tests\Support\BareMiddleware;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Folder;
 use RedisLock\Symfony\Tests\Support\Redis;
@@ -30,7 +28,6 @@ use Symfony\Component\Messenger\MessageBus;
 use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\TransportNamesStamp;
-use Symfony\Component\Messenger\Transport\Sender\SendersLocator;
 
 /** A handler that loses its lock stops, and no other message is harmed. LOSSES=1000 makes the random test longer. */
 final class LostLockTest extends TestCase
@@ -199,7 +196,6 @@ final class LostLockTest extends TestCase
 	public function testWithoutTheBundleThereAreOnlyCheckpoints(): void
 	{
 		[$client, $none] = [Redis::shared()->client(), new Container()];
-		$senders = new SendersLocator([], $none);
 		$reached = [];
 		$handler = function ($message, $lock) use ($client, &$reached) {
 			$client->forceRelease('by hand');
@@ -213,7 +209,7 @@ final class LostLockTest extends TestCase
 			$reached[] = $lock->fence;
 		};
 		$bus = new MessageBus([
-			new LockMiddleware($client, new Requirements(2, 0, 60), new KeptLocks(), new Backoff(), $none, $senders),
+			BareMiddleware::create($client, new Requirements(2, 0, 60), $none),
 			new HandleMessageMiddleware(new HandlersLocator(['*' => [$handler]])),
 		]);
 		try {

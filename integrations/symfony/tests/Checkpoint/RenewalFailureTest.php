@@ -6,13 +6,11 @@ namespace RedisLock\Symfony\Tests\Checkpoint;
 
 use PHPUnit\Framework\TestCase;
 use RedisLock\LostException;
-use RedisLock\Symfony\Handling\KeptLocks;
 use RedisLock\Symfony\LockStore;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
-use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Tests\Support\BareMiddleware;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Log;
 use RedisLock\Symfony\Tests\Support\Redis;
@@ -43,7 +41,7 @@ final class RenewalFailureTest extends TestCase
 		};
 		[$client, $needs] = [$redis->client(), new Requirements(2, 20, 60)];
 		$bus = new MessageBus([
-			new LockMiddleware($client, $needs, new KeptLocks(), new Backoff(), new Container(), null, logger: $log),
+			BareMiddleware::create($client, $needs, new Container(), logger: $log),
 			new HandleMessageMiddleware(new HandlersLocator(['*' => [$handler]])),
 		]);
 		try {

@@ -12,12 +12,10 @@ use PHPUnit\Framework\TestCase;
 use RedisLock\LostException;
 use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Dbal\DbalMiddleware;
-use RedisLock\Symfony\Handling\KeptLocks;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\MessageLock;
-use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Tests\Support\BareMiddleware;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RedisLock\Tests\Support\Databases;
@@ -29,7 +27,6 @@ use Symfony\Component\Messenger\MessageBus;
 use Symfony\Component\Messenger\Middleware\HandleMessageMiddleware;
 use Symfony\Component\Messenger\Stamp\AckStamp;
 use Symfony\Component\Messenger\Stamp\HandledStamp;
-use Symfony\Component\Messenger\Transport\Sender\SendersLocator;
 
 /** A handler that swallows its LostException neither succeeds nor commits part of a transaction. */
 final class SwallowedLossTest extends TestCase
@@ -150,13 +147,10 @@ final class SwallowedLossTest extends TestCase
 
 	private function handle(array $handlers, ...$stamps): ?\Exception
 	{
-		$middleware = new LockMiddleware(
+		$middleware = BareMiddleware::create(
 			Redis::shared()->client(),
 			new Requirements(60, 0, 600),
-			new KeptLocks(),
-			new Backoff(),
 			new Container(),
-			new SendersLocator([], new Container()),
 			checkpoints: $this->checkpoints,
 		);
 		$bus = new MessageBus([$middleware, new HandleMessageMiddleware(new HandlersLocator(['*' => $handlers]))]);

@@ -8,12 +8,10 @@ use Closure;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Symfony\Config\ClientFactory;
-use RedisLock\Symfony\Handling\KeptLocks;
 use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Tests\Support\BareMiddleware;
 use RedisLock\Symfony\Tests\Support\Redis;
 use RuntimeException;
 use stdClass;
@@ -144,7 +142,7 @@ final class GateTest extends TestCase
 		$handle = new HandleMessageMiddleware(new HandlersLocator(['*' => [new Witness()]]));
 		$client = ClientFactory::create(Redis::shared()->dsn, '');
 		$bus = new MessageBus([
-			new LockMiddleware($client, new Requirements(60, 0), new KeptLocks(), new Backoff(), $senders, null),
+			BareMiddleware::create($client, new Requirements(60, 0), $senders),
 			...array_map(static fn (string $step) => match ($step) {
 				'retry' => new Retry(),
 				'name' => new NameLock(),

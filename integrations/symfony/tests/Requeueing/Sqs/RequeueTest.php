@@ -8,13 +8,11 @@ use Closure;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\TestCase;
 use RedisLock\Symfony\Config\ClientFactory;
-use RedisLock\Symfony\Handling\KeptLocks;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
 use RedisLock\Symfony\Messenger\RequeuedStamp;
-use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
 use RedisLock\Symfony\Tests\Requeueing\Wake\ListTask;
+use RedisLock\Symfony\Tests\Support\BareMiddleware;
 use RedisLock\Symfony\Tests\Support\Redis;
 use stdClass;
 use Symfony\Component\DependencyInjection\ServiceLocator;
@@ -161,13 +159,10 @@ final class RequeueTest extends TestCase
 	): void {
 		$bus = new MessageBus([
 			new FailedMessageProcessingMiddleware(),
-			new LockMiddleware(
+			BareMiddleware::create(
 				ClientFactory::create(Redis::shared()->dsn, ''),
 				new Requirements(60, 0),
-				new KeptLocks(),
-				new Backoff(),
 				new ServiceLocator(['async' => static fn () => $async]),
-				null,
 			),
 			new HandleMessageMiddleware(new HandlersLocator(['*' => [fn () => $this->runs++]])),
 		]);

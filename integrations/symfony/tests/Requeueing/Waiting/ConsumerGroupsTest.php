@@ -6,11 +6,9 @@ namespace RedisLock\Symfony\Tests\Requeueing\Waiting;
 
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
-use RedisLock\Symfony\Handling\KeptLocks;
-use RedisLock\Symfony\Messenger\LockMiddleware;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Requeueing\Backoff;
 use RedisLock\Symfony\Requirements\Requirements;
+use RedisLock\Symfony\Tests\Support\BareMiddleware;
 use RedisLock\Symfony\Tests\Support\Redis;
 use stdClass;
 use Symfony\Component\DependencyInjection\ServiceLocator;
@@ -54,13 +52,10 @@ final class ConsumerGroupsTest extends WaitingTestCase
 
 	private static function bus(SenderInterface $transport): MessageBus
 	{
-		$locks = new LockMiddleware(
+		$locks = BareMiddleware::create(
 			self::server(0)->get(Client::class),
 			new Requirements(30.0, 0.0),
-			new KeptLocks(),
-			new Backoff(),
 			new ServiceLocator(['orders' => static fn () => $transport]),
-			null,
 			logger: new PausingLog(),
 		);
 		$handlers = new HandlersLocator([stdClass::class => [static fn () => null]]);
