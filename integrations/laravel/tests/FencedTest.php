@@ -274,7 +274,7 @@ final class FencedTest extends QueueTestCase
 		$reports = $this->collectReports();
 		(new Fenced('a'))->handle(new FencedJob('a'), fn () => Cache::lock('a')->forceRelease());
 		$this->assertCount(1, $reports);
-		$this->assertStringContainsString('its lease had not expired, so it was released by force', $reports[0]->getMessage());
+		$this->assertStringContainsString('its TTL had not ended, so it was released by force', $reports[0]->getMessage());
 	}
 
 	public function testAForcedReleaseThatARenewalFoundIsNotReportedAsExpiry(): void
@@ -282,7 +282,7 @@ final class FencedTest extends QueueTestCase
 		$reports = $this->collectReports();
 		(new Fenced('a'))->handle(new FencedJob('a'), fn ($job) => [Cache::lock('a')->forceRelease(), $job->renewFence()]);
 		$this->assertCount(1, $reports);
-		$this->assertStringContainsString('the lock has been lost', $reports[0]->getMessage());
+		$this->assertStringContainsString('was done: a renewal found it gone. Another', $reports[0]->getMessage());
 		$this->assertStringNotContainsString('had a TTL of', $reports[0]->getMessage());
 	}
 

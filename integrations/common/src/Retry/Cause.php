@@ -11,13 +11,15 @@ use RedisLock\LostException;
 use RedisLock\ServerException;
 
 /**
- * Says why a call has failed. Only Refusal may read the message of an exception.
+ * Says why a call has failed. Only Refusal may let the message of an exception decide anything.
  *
  * @internal
  */
 final class Cause
 {
 	private const TRANSIENT_CODES = ['BUSY', 'CLUSTERDOWN', 'LOADING', 'MASTERDOWN', 'READONLY', 'TRYAGAIN'];
+
+	private const GONE = 'the lock has been lost, and another process may now hold it';
 
 	/** Whether a restart or a failover can cause this failure, and end it. */
 	public static function isTransient(FailureException $failure): bool
@@ -43,7 +45,8 @@ final class Cause
 			}
 			return null;
 		} catch (LostException $loss) {
-			return $loss->getMessage();
+			// The caller's sentence already says that the lock is lost, and this message would only repeat that.
+			return str_ends_with($loss->getMessage(), self::GONE) ? 'A renewal found it gone' : $loss->getMessage();
 		}
 	}
 }
