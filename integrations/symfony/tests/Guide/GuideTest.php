@@ -55,6 +55,14 @@ final class GuideTest extends WebhookTestCase
 		$this->assertSame([900, 1100], $this->balances());
 	}
 
+	public function testTheWithdrawalOfTheReadmeIsBookedOnce(): void
+	{
+		$withdrawal = new Withdraw('a', 1, 600);
+		$this->work($withdrawal, $withdrawal, new Withdraw('b', 1, 600), new Withdraw('c', 1, -5));
+		$this->assertSame([400, 1000], $this->balances());
+		$this->assertSame(['b', 'c'], $this->failed());
+	}
+
 	public function testATransferIsBookedOnce(): void
 	{
 		$transfer = new Transfer('a', 1, 2, 600);

@@ -9,7 +9,7 @@ use RedisLock\Symfony\Messenger\Locked;
 #[Locked('wallet:{wallet}')]
 final class Withdraw
 {
-	public function __construct(public string $number, public int $wallet, public int $cents)
+	public function __construct(public string $id, public int $wallet, public int $cents)
 	{
 	}
 }

@@ -19,7 +19,7 @@ final class WithdrawHandler
 
 	public function __invoke(Withdraw $message, MessageLock $lock): void
 	{
-		$lock->once(['withdrawal', $message->number], function () use ($message) {
+		$lock->once(['withdrawal', $message->id], function () use ($message) {
 			$wallet = $this->entities->find(Wallet::class, $message->wallet);
 			if ($wallet === null || $message->cents < 1 || $wallet->cents < $message->cents) {
 				throw new \DomainException('The wallet or the amount is wrong');
