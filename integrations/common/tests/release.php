@@ -35,23 +35,28 @@ function run_list(Client $client, array $names, Closure $work, ?Closure $beforeA
 		$seen['retried']++;
 		return new Patience(0.0, 0.0);
 	});
-	$lock = static function (string $name, float $wait, Closure $next) use ($client, $retry, $beforeAcquire, &$seen) {
+	$held = [];
+	$acquire = static function (string $name) use ($client, $beforeAcquire, &$seen, &$held): bool {
 		$lock = $seen['locks'][] = $client->lock($name, 100.0, renewFor: 3600.0);
 		$beforeAcquire?->__invoke($name);
-		$beforeAcquire === null ? despite_timeouts(static fn () => $lock->acquire(30.0)) : $lock->acquire();
-		$since = hrtime(true);
-		try {
-			return $next();
-		} finally {
+		$fence = $beforeAcquire === null ? despite_timeouts(static fn () => $lock->acquire(30.0)) : $lock->acquire();
+		$held[] = [$lock, hrtime(true), str_starts_with($name, 'hold') ? 115.0 : 0.0];
+		return $fence !== null;
+	};
+	$releaseAll = static function () use ($retry, &$seen, &$held): void {
+		while ([$lock, $since, $minHold] = array_pop($held)) {
 			try {
-				Release::run($lock, $retry, (hrtime(true) - $since) / 1e9, str_starts_with($name, 'hold') ? 115.0 : 0.0);
+				Release::run($lock, $retry, (hrtime(true) - $since) / 1e9, $minHold);
 			} catch (FailureException) {
 				$seen['failed']++;
 			}
 		}
 	};
 	try {
-		(new AllLocks(AllLocks::sorted($names), $lock, static fn () => false))->run(0.0, $work);
+		$busy = (new AllLocks(AllLocks::sorted($names), $acquire, $releaseAll))->take(0.0);
+		same(null, $busy, 'no lock is busy');
+		$work();
+		$releaseAll();
 	} catch (FailureException) {
 		$seen['threw'] = true;
 	}

@@ -29,7 +29,7 @@ final class Pause
 	/** Until failures have taken this long in all, only the checkpoints of a burst pause. */
 	private const PATIENCE_SECONDS = 10.0;
 
-	/** @var WeakMap<LockProvider, WeakReference<self>>|null a pause ends when no work refers to it any more */
+	/** @var WeakMap<LockProvider, WeakReference<self>>|null weak, so that the next job begins without a pause */
 	private static ?WeakMap $all = null;
 
 	/** In seconds of the monotonic clock, as all times here. */
@@ -60,7 +60,7 @@ final class Pause
 		$this->lastCheckpointAt = $now;
 	}
 
-	/** Lets the other locks of the same checkpoint ask Redis too. */
+	/** Ends the pause, because Redis has answered. The checkpoint can then ask Redis about the other locks too. */
 	public function afterReply(): void
 	{
 		$this->until = 0.0;

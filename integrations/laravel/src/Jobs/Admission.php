@@ -81,8 +81,11 @@ final class Admission
 		return Contention::byDefault($queued, $payload);
 	}
 
-	/** @param bool $mayWaitInLine false if the job only tries this lock, because it holds others of its list */
-	public function acquire(Acquisition $lock, float $wait, bool $mayWaitInLine): bool
+	/**
+	 * @param bool $mayWaitInLine false if the job only tries this lock, because it holds others of its list
+	 * @param float|null $turnWait as for Parking::acquire()
+	 */
+	public function acquire(Acquisition $lock, float $wait, bool $mayWaitInLine, ?float $turnWait = null): bool
 	{
 		$this->lock = $lock->name;
 		$parking = $this->parking($lock->name);
@@ -92,7 +95,9 @@ final class Admission
 			$fence = $lock->acquire(0.0);
 			$this->hasWaited = $fence === null;
 		}
-		$fence ??= $parking !== null && $mayWaitInLine ? $parking->acquire($lock->acquire(...), $wait) : $lock->acquire($wait);
+		$fence ??= $parking === null || !$mayWaitInLine
+			? $lock->acquire($wait)
+			: $parking->acquire($lock->acquire(...), $wait, $turnWait);
 		if ($fence === null) {
 			$this->hasWaited = true;
 		} elseif ($parking !== null) {
@@ -106,7 +111,7 @@ final class Admission
 	public function settleWithoutLock(): void
 	{
 		if ($this->contention?->refunds > 0) {
-			// The job may have been woken for a lock that it has not asked for, so it passes that turn on.
+			// Wake a job for each other lock, because this job may have been woken for one that it has not reached.
 			foreach ($this->wakeUps === null ? [] : array_diff($this->terms->names, [$this->lock]) as $other) {
 				$this->wakeUps->add($this->parking($other)->jobs);
 			}

@@ -40,6 +40,9 @@ final class Delivery
 	/** How often a job asks for the locks of its list before it is parked, because other jobs need its worker. */
 	private const MAX_ROUNDS = 5;
 
+	/** In seconds. */
+	private const LONGEST_TURN = 60.0;
+
 	/** @var array<string, true> the jobs that this process has warned of */
 	private static array $warned = [];
 
@@ -71,23 +74,42 @@ final class Delivery
 		JobRun::recordWorker($this->caller);
 		$run = $this->prepare($entry, $payload);
 		$admission = new Admission($this->job, $this->terms, $contention, $run->store, $this->caller);
-		$parksList = count($this->terms->names) > 1 && $this->terms->parks() && $entry !== null && !$entry instanceof SyncJob;
-		// An overdue job keeps each lock while it waits for the next, because its locks may never be free at once.
-		$inOrder = $parksList && $contention?->isOverdue($run->wait);
-		$acquire = function (Acquisition $lock, float $wait) use ($run, $admission, $entry, $inOrder): bool {
+		$isQueuedList = count($this->terms->names) > 1 && $entry !== null && !$entry instanceof SyncJob;
+		$turnWait = $isQueuedList ? $this->turnWait($run, $entry, $contention) : null;
+		$acquire = function (Acquisition $lock, float $wait) use ($run, $admission, $entry, $turnWait): bool {
+			// Waiting for the caller's lock is useless. Still try it, because the name may mean a lock in another store.
 			$isBlocked = $this->mayFollowCaller($run, $lock->name, $entry)
 				|| ($this->queued instanceof SyncJob && $run->isHeldByRoute($lock->name));
-			// Try even then, because the name may mean another lock in another store.
-			return $admission->acquire($lock, $isBlocked ? 0.0 : $wait, $inOrder || $run->held === []);
+			$wait = $isBlocked ? 0.0 : $wait;
+			return $turnWait === null
+				? $admission->acquire($lock, $wait, mayWaitInLine: count($run->held) === 1)
+				: $admission->acquire($lock, min($wait, $run->wait), mayWaitInLine: true, turnWait: $wait);
 		};
 		return $run->hold(
 			$acquire,
 			fn (): mixed => $this->runJob($run, $admission, $next, $minHold),
 			fn (string $busy) => $this->settleWithoutLock($run, $admission, $busy, $entry),
-			// A job that has chosen its wait, or that would be dropped or throw, asks for as long as run() does.
-			$parksList ? self::MAX_ROUNDS : PHP_INT_MAX,
-			$inOrder,
+			// Other jobs keep trying until their wait ends, because they would throw, be dropped or not be woken.
+			$isQueuedList && $this->terms->parks() ? self::MAX_ROUNDS : PHP_INT_MAX,
+			$turnWait,
 		);
+	}
+
+	/**
+	 * A job that has returned from its queue keeps each lock of its list while it waits for the next, because they may
+	 * never be free at once. Its wait grows with its time in the queue, until it outlasts the jobs that overtake it.
+	 *
+	 * @return float|null seconds for each lock, or null at the job's first delivery
+	 */
+	private function turnWait(LockedRun $run, Job $entry, ?Contention $contention): ?float
+	{
+		if ($contention === null) {
+			return $entry->attempts() > 1 ? $run->wait : null;
+		}
+		if ($contention->refunds === 0) {
+			return null;
+		}
+		return max($run->wait, min($contention->secondsWaited() / 2, $run->longestWait(), self::LONGEST_TURN));
 	}
 
 	/** @param Closure(): float $minHold as for run() */

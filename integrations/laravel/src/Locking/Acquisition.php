@@ -23,19 +23,17 @@ final class Acquisition
 {
 	public readonly string $name;
 
-	/** Whether the lock has outlasted the work. It may still expire while an earlier release waits for Redis. */
+	/** From LockedRun. Such a lock is not reported as lost if it expires while another release waits for Redis. */
 	public bool $hasOutlastedWork = false;
 
 	/**
 	 * @param RunningLock $running is on the stack from acquire() to release()
 	 * @param Store|null $store null if the lock is not in Redis
-	 * @param GuardedRun|null $guarded null in that case too, because only a lock in Redis has checkpoints
 	 */
 	public function __construct(
 		private readonly GuardedMutex|LocalFence $lock,
 		public readonly RunningLock $running,
 		private readonly ?Store $store,
-		public readonly ?GuardedRun $guarded,
 		private readonly LockPlan $plan,
 		private readonly Work $work,
 	) {
@@ -57,12 +55,6 @@ final class Acquisition
 		return $fence;
 	}
 
-	/** Whether a LostException for this lock was thrown into the work, which may have replaced it with its own. */
-	public function wasStopped(): bool
-	{
-		return $this->guarded !== null && $this->guarded->stopped;
-	}
-
 	/** Whether somebody else has taken the lock, even if the work has not noticed that. Ask before release(). */
 	public function findsRival(): bool
 	{
@@ -73,8 +65,9 @@ final class Acquisition
 	 * Call it even if acquire() has failed.
 	 *
 	 * @param float $minHold as for GuardedMutex::release()
+	 * @param bool $hasStoppedWork the work has been told of this lock's loss
 	 */
-	public function release(float $minHold): void
+	public function release(float $minHold, bool $hasStoppedWork): void
 	{
 		try {
 			$this->running->reacquisition?->end();
@@ -85,7 +78,7 @@ final class Acquisition
 					$this->name,
 					$this->plan->lease,
 					hrtime(true) / 1e9 - $this->running->acquiredAt,
-					$this->wasStopped() || ($this->hasOutlastedWork && !$this->lock->isHeld()),
+					$hasStoppedWork || ($this->hasOutlastedWork && !$this->lock->isHeld()),
 					$minHold,
 					$this->store?->retry(afterWork: true),
 					$this->work->kind,

@@ -122,7 +122,7 @@ final class Callback
 		// The database may report a loss as an error of its own, such as a conflict with the next holder's write.
 		$isFromDatabase = self::isFromDatabase($problem);
 		foreach ($run->held as $lock) {
-			if ($lock->wasStopped() || ($isFromDatabase && $lock->findsRival())) {
+			if ($run->wasStoppedBy($lock) || ($isFromDatabase && $lock->findsRival())) {
 				$message = Printable::text("The lock \"$lock->name\" was lost while the callback ran");
 				return new LostException($message, 0, $problem);
 			}

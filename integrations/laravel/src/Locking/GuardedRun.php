@@ -18,14 +18,14 @@ use RedisLock\LostException;
 use Throwable;
 
 /**
- * One run of work under a lock. If the lock is lost, it stops the work without harming what the process does next.
+ * One run of work under its locks. If a lock is lost, it stops the work without harming what the process does next.
  *
  * @internal
  */
 final class GuardedRun implements Guard
 {
-	/** Whether a LostException for this lock was thrown into the work. */
-	public bool $stopped = false;
+	/** @var list<RunningLock> the locks for which a LostException was thrown into the work */
+	public array $stoppedBy = [];
 
 	/** If the work lost its lock and could not have been interrupted, the reason. */
 	public ?string $whyNotInterrupted = null;
@@ -44,13 +44,19 @@ final class GuardedRun implements Guard
 	/** @var array<string, int> the transaction levels before the work */
 	private array $levels = [];
 
-	/** @param WorkerProcess|null $worker null if the work does not run in a worker of its own */
+	/** @var non-empty-list<GuardedMutex> those of $locks, in the same order */
+	private readonly array $mutexes;
+
+	/**
+	 * @param non-empty-list<RunningLock> $locks none of them is a LocalLock
+	 * @param WorkerProcess|null $worker null if the work does not run in a worker of its own
+	 */
 	public function __construct(
-		private readonly GuardedMutex $lock,
-		private readonly RunningLock $running,
+		private readonly array $locks,
 		private readonly Work $work,
 		private readonly ?WorkerProcess $worker = null,
 	) {
+		$this->mutexes = array_column($locks, 'lock');
 	}
 
 	/**
@@ -80,9 +86,11 @@ final class GuardedRun implements Guard
 			$thrown = $this->thrown;
 			// Its stack trace leads back here, and would keep the work alive.
 			$this->thrown = null;
-			$interrupted = $this->lock->wasInterrupted();
-			$this->stopped = $interrupted || $thrown !== null;
-			$this->whyNotInterrupted = $interrupted ? null : $this->obstacleToInterruption($grace);
+			$interrupted = $this->findInterrupted();
+			if ($interrupted !== null) {
+				$this->noteStop($interrupted);
+			}
+			$this->whyNotInterrupted = $interrupted === null ? $this->obstacleToInterruption($grace) : null;
 			$this->cleanUp($interrupted, $returned === []);
 		}
 		$this->failIfSwallowed($thrown ?? $lost);
@@ -96,16 +104,23 @@ final class GuardedRun implements Guard
 			// own writes.
 			return;
 		}
-		if (!$this->isLost()) {
+		$holdsAll = true;
+		foreach ($this->mutexes as $place => $lock) {
+			if (self::isLost($lock)) {
+				$holdsAll = false;
+				if (!$this->locks[$place]->reacquisition?->mayGoOn($this->mayBeInterrupted)) {
+					$this->stopIfSafe($lock, $this->locks[$place]);
+				}
+			}
+		}
+		if ($holdsAll) {
 			$this->refreshLogin();
-		} elseif (!$this->running->reacquisition?->mayGoOn($this->mayBeInterrupted)) {
-			$this->stopIfSafe();
 		}
 	}
 
 	public function handleInterruption(): void
 	{
-		if (!$this->interruptionHandled && $this->lock->wasInterrupted()) {
+		if ($this->mayBeInterrupted && !$this->interruptionHandled && $this->findInterrupted() !== null) {
 			$this->interruptionHandled = true;
 			$cause = new LostException('The job lost its lock and was interrupted during this transaction');
 			Transactions::markRollbackOnly($this->levels, $cause);
@@ -118,19 +133,27 @@ final class GuardedRun implements Guard
 	/** SafePoint looks for this method on the call stack. */
 	private function guard(Closure $job, float $grace): void
 	{
-		$this->running->guard = $this;
+		$first = $this->locks[0];
+		$first->guard = $this;
 		$this->mayBeInterrupted = $grace < INF;
-		$reacquisition = $this->running->reacquisition;
 		try {
-			// The lock may already be lost, and guard() would then not even start a job that has no rival.
-			if (!$this->lock->isHeld() && $reacquisition?->mayGoOn($grace < INF) && !$this->lock->isHeld()) {
-				$job();
-			} else {
-				$this->lock->guard($job, $grace);
-			}
+			$this->enter(0, $job, $grace);
 		} finally {
-			$this->running->guard = null;
+			$first->guard = null;
 			Transactions::afterJob();
+		}
+	}
+
+	/** Runs the job inside the guard() of the lock at this place, and of all later ones. */
+	private function enter(int $place, Closure $job, float $grace): void
+	{
+		$lock = $this->mutexes[$place];
+		$next = isset($this->mutexes[$place + 1]) ? fn () => $this->enter($place + 1, $job, $grace) : $job;
+		// The lock may already be lost, and guard() would then not even start a job that has no rival.
+		if (!$lock->isHeld() && $this->locks[$place]->reacquisition?->mayGoOn($grace < INF) && !$lock->isHeld()) {
+			$next();
+		} else {
+			$lock->guard($next, $grace);
 		}
 	}
 
@@ -138,30 +161,53 @@ final class GuardedRun implements Guard
 	 * Whether the lock is lost. It does not use checkpoint(), because the polyfill's stays silent for a second after it
 	 * has thrown, even if we discard the exception.
 	 */
-	private function isLost(): bool
+	private static function isLost(GuardedMutex $lock): bool
 	{
 		try {
-			$this->lock->assertHeld();
+			$lock->assertHeld();
 			return false;
 		} catch (LostException) {
 			return true;
 		}
 	}
 
+	private function findInterrupted(): ?RunningLock
+	{
+		foreach ($this->mutexes as $place => $lock) {
+			if ($lock->wasInterrupted()) {
+				return $this->locks[$place];
+			}
+		}
+		return null;
+	}
+
+	private function holdsAll(): bool
+	{
+		return array_filter($this->mutexes, static fn (GuardedMutex $lock): bool => !$lock->isHeld()) === [];
+	}
+
+	private function noteStop(RunningLock $running): void
+	{
+		if (!in_array($running, $this->stoppedBy, true)) {
+			$this->stoppedBy[] = $running;
+		}
+	}
+
 	/**
 	 * Throws if the job can be stopped here. The stack is only inspected after a loss, which keeps checkpoints cheap.
 	 */
-	private function stopIfSafe(): void
+	private function stopIfSafe(GuardedMutex $lock, RunningLock $running): void
 	{
 		$point = Transactions::mustFinish() ? null : SafePoint::find($this);
 		if ($point === null) {
 			return;
 		}
 		try {
-			$this->lock->checkpoint(inDestructor: true);
+			$lock->checkpoint(inDestructor: true);
 		} catch (LostException $lost) {
 			$this->thrown ??= $lost;
-			$this->running->reacquisition?->end();
+			$this->noteStop($running);
+			$running->reacquisition?->end();
 			$point->discardPipelines();
 			Transactions::markRollbackOnly($this->levels, $lost);
 			throw $lost;
@@ -179,7 +225,9 @@ final class GuardedRun implements Guard
 		}
 		$this->loginAt = hrtime(true) / 1e9 + $this->loginEvery;
 		try {
-			$this->lock->renew();
+			foreach ($this->mutexes as $lock) {
+				$lock->renew();
+			}
 		} catch (Throwable $problem) {
 			if ($problem instanceof LostException || $problem instanceof TimeoutExceededException) {
 				throw $problem;
@@ -191,7 +239,7 @@ final class GuardedRun implements Guard
 
 	private function obstacleToInterruption(float $grace): ?string
 	{
-		if ($grace === INF || $this->lock->isHeld()) {
+		if ($grace === INF || $this->holdsAll()) {
 			return null;
 		}
 		$setting = ini_get('redislock.interrupt');
@@ -203,17 +251,17 @@ final class GuardedRun implements Guard
 		};
 	}
 
-	private function cleanUp(bool $interrupted, bool $hasThrown): void
+	private function cleanUp(?RunningLock $interrupted, bool $hasThrown): void
 	{
-		if ($interrupted && $this->worker !== null) {
+		if ($interrupted !== null && $this->worker !== null) {
 			// An interruption can leave any state half changed, so a worker takes no further job after one.
-			$this->worker->retire($this->work->holder()::class, $this->running->name);
-		} elseif ($this->stopped) {
-			RedisConnections::reset($interrupted);
+			$this->worker->retire($this->work->holder()::class, $interrupted->name);
+		} elseif ($this->stoppedBy !== []) {
+			RedisConnections::reset($interrupted !== null);
 			DatabaseConnections::rollBackTo($this->levels);
 		}
 		// A loss may also have caused the work's own exception.
-		if ($this->stopped || ($hasThrown && !$this->lock->isHeld())) {
+		if ($this->stoppedBy !== [] || ($hasThrown && !$this->holdsAll())) {
 			DatabaseConnections::markStale();
 		}
 	}
@@ -221,8 +269,9 @@ final class GuardedRun implements Guard
 	/** Work that swallowed the exception has skipped steps, and must not count as a success. */
 	private function failIfSwallowed(?LostException $lost): void
 	{
-		if ($this->stopped && !$this->work->isSettled()) {
-			throw $lost ?? new LostException(Printable::text("The lock \"{$this->running->name}\" was lost"));
+		if ($this->stoppedBy !== [] && !$this->work->isSettled()) {
+			$message = "The lock \"{$this->stoppedBy[0]->name}\" was lost while the {$this->work->kind} ran";
+			throw $lost ?? new LostException(Printable::text($message));
 		}
 	}
 }

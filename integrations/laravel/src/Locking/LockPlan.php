@@ -85,6 +85,12 @@ final class LockPlan
 		return $lock;
 	}
 
+	/** For how many seconds a job may wait for a list. A lock that is not renewed must have time left for the work. */
+	public function longestWait(): float
+	{
+		return min($this->limit->longestWait(), $this->renews ? INF : $this->lease / 2);
+	}
+
 	/** Seconds between two refreshes of a rotating password; INF: there is none. */
 	public function loginEvery(): float
 	{

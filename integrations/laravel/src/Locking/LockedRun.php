@@ -10,7 +10,6 @@ use LogicException;
 use RedisLock\Common\Retry\AllLocks;
 use RedisLock\Common\Support\Printable;
 use RedisLock\Laravel\Cache\Fences;
-use RedisLock\Laravel\Cache\LocalFence;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Checkpoint\Checkpoints;
 use RedisLock\Laravel\Checkpoint\WorkerProcess;
@@ -18,6 +17,7 @@ use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Once\UnfinishedWork;
 use RedisLock\Laravel\Queue\Caller;
 use RedisLock\Laravel\Reload\StaleSaves;
+use RedisLock\Laravel\Running\LocalLock;
 use RedisLock\Laravel\Running\RunningLock;
 use RedisLock\Laravel\Support\Reporter;
 use RedisLock\Laravel\Writes\FencedWrites;
@@ -26,7 +26,6 @@ use RedisLock\Laravel\Writes\SideSession;
 use RedisLock\Laravel\Writes\TableAccess;
 use RedisLock\Pdo\Writes\SuccessorCheck;
 use RedisLock\Pdo\Writes\UnfinishedException;
-use Throwable;
 
 /**
  * Acquires one lock or a list of them, runs work under their fence, and releases them. Jobs, run() and routes all do
@@ -45,7 +44,7 @@ final class LockedRun
 	/** As for GuardedMutex::release(). The caller sets it once the work has succeeded. */
 	public float $minHold = 0.0;
 
-	/** @var list<Acquisition> the locks that it holds now, in the order of their acquisition */
+	/** @var list<Acquisition> the locks that it holds, and then the one that it is asking for */
 	public array $held = [];
 
 	private readonly LockPlan $plan;
@@ -55,10 +54,14 @@ final class LockedRun
 	/** @var list<string> */
 	private readonly array $connections;
 
-	/** As for a Claim, like $tenant. */
+	/** The key prefix, if the fence table keeps separate rows for it. */
 	private readonly ?string $prefix;
 
+	/** The key prefix, if it is a tenant's. */
 	private readonly ?string $tenant;
+
+	/** Null until the work begins, and for locks that are not in Redis, which have no checkpoints. */
+	private ?GuardedRun $guarded = null;
 
 	/**
 	 * @param string $label names the holder in Redis
@@ -68,7 +71,7 @@ final class LockedRun
 		private readonly Work $work,
 		private readonly Terms $terms,
 		private readonly Caller $caller,
-		private readonly TimeLimit $limit,
+		TimeLimit $limit,
 		private readonly string $label,
 		private readonly ?WorkerProcess $worker = null,
 	) {
@@ -92,35 +95,40 @@ final class LockedRun
 	 * @param Closure(Acquisition, float): bool $acquire waits that many seconds for a lock. False: it is still busy
 	 * @param Closure(string): mixed $refuse runs instead of the work, without any lock. It gets the busy lock's name
 	 * @param int $rounds how often a list begins, each time with the lock that was busy before
-	 * @param bool $inOrder a list keeps each lock while it waits for the next
+	 * @param float|null $turnWait if set, a list keeps each lock while it waits this many seconds for the next
 	 */
 	public function hold(
 		Closure $acquire,
 		Closure $work,
 		Closure $refuse,
 		int $rounds = PHP_INT_MAX,
-		bool $inOrder = false,
+		?float $turnWait = null,
 	): mixed {
 		$names = $this->terms->names;
-		if (count($names) === 1) {
-			// One lock does without the exception, whose stack trace would slow down every job that is turned away.
-			$result = $this->holdOne($acquire, $names[0], $this->wait, $work);
-			return $result === null ? $refuse($names[0]) : $result[0];
-		}
-		$holdOne = fn (string $name, float $wait, Closure $next): mixed =>
-			($this->holdOne($acquire, $name, $wait, $next) ?? throw new LockBusy($name))[0];
-		$mayRepeat = static function (Throwable $problem) use (&$rounds): bool {
-			return $problem instanceof LockBusy && --$rounds > 0;
-		};
-		$locks = new AllLocks($names, $holdOne, $mayRepeat, $this->work->kind === 'job' ? $this->limit->longestWait() : INF);
+		$take = fn (string $name, float $wait): bool => $acquire($this->held[] = $this->prepare($name), $wait);
 		try {
-			return $inOrder ? $locks->runInOrder($this->wait, $work) : $locks->run($this->wait, $work);
-		} catch (LockBusy $busy) {
-			return $refuse($busy->lock);
+			if (count($names) === 1) {
+				$busy = $take($names[0], $this->wait) ? null : $names[0];
+			} else {
+				$all = new AllLocks($names, $take, $this->releaseAll(...), $this->longestWait());
+				$busy = $turnWait === null ? $all->take($this->wait, $rounds) : $all->takeInOrder($turnWait);
+			}
+			if ($busy === null) {
+				return $work();
+			}
+		} finally {
+			$this->releaseAll();
 		}
+		return $refuse($busy);
 	}
 
-	/** If so, try without waiting, because the name may mean another lock in another store. */
+	/** For how many seconds a list may wait for all its locks together. */
+	public function longestWait(): float
+	{
+		return $this->work->kind === 'job' ? $this->plan->longestWait() : INF;
+	}
+
+	/** Waiting for such a lock is useless. Still try it, because the name may mean another lock in another store. */
 	public function isHeldByRoute(string $name): bool
 	{
 		return $this->route($name) !== null;
@@ -168,42 +176,28 @@ final class LockedRun
 		}
 	}
 
-	/** Whether a LostException for any of its locks was thrown into the work. */
+	/** Whether a LostException was thrown into the work, which may have replaced it with its own exception. */
 	public function wasStopped(): bool
 	{
-		foreach ($this->held as $one) {
-			if ($one->wasStopped()) {
-				return true;
-			}
-		}
-		return false;
+		return $this->guarded !== null && $this->guarded->stoppedBy !== [];
 	}
 
-	/**
-	 * @param Closure(Acquisition, float): bool $acquire as for hold()
-	 * @return array{mixed}|null the result of $next, or null if the lock is busy
-	 */
-	private function holdOne(Closure $acquire, string $name, float $wait, Closure $next): ?array
+	/** Whether that exception concerned this lock. */
+	public function wasStoppedBy(Acquisition $lock): bool
 	{
-		$one = $this->prepare($name);
-		$place = count($this->held);
+		return $this->guarded !== null && in_array($lock->running, $this->guarded->stoppedBy, true);
+	}
+
+	/** Releases the last lock first. Otherwise, a waiter with the same list would get one lock and miss the next. */
+	private function releaseAll(): void
+	{
 		try {
-			if (!$acquire($one, $wait)) {
-				return null;
+			while (($lock = array_pop($this->held)) !== null) {
+				$lock->release($this->minHold, $this->wasStoppedBy($lock));
 			}
-			$this->held[] = $one;
-			return [$next()];
 		} finally {
-			if (count($this->held) > $place) {
-				array_pop($this->held);
-			}
-			try {
-				// Report only now, because a job may run synchronously as well as in a worker without any harm.
-				if ($one->guarded?->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
-					Reporter::log(WorkReports::notInterrupted($this->work, $one->guarded->whyNotInterrupted));
-				}
-			} finally {
-				$one->release($this->minHold);
+			if ($this->held !== []) {
+				$this->releaseAll();
 			}
 		}
 	}
@@ -214,13 +208,13 @@ final class LockedRun
 		$holder = $this->work->holder();
 		$byDefault = $this->terms->fencesByDefault();
 		$running = new RunningLock($name, $lock, $this->terms->limit, $holder, $this->prefix, $this->tenant, $byDefault);
-		$guarded = $lock instanceof LocalFence ? null : new GuardedRun($lock, $running, $this->work, $this->worker);
 		Fences::takeBack($holder, $name);
-		return new Acquisition($lock, $running, $this->store, $guarded, $this->plan, $this->work);
+		return new Acquisition($lock, $running, $this->store, $this->plan, $this->work);
 	}
 
 	private function runSteps(Closure $code): mixed
 	{
+		/** @var non-empty-list<RunningLock> $locks */
 		$locks = array_column($this->held, 'running');
 		$queued = null;
 		try {
@@ -232,12 +226,12 @@ final class LockedRun
 				}
 				foreach ($this->terms->limit === null ? $locks : [] as $running) {
 					OldSnapshot::begin($running);
-					// All locks meet the same transactions, and usually there is none.
+					// Skip the other locks if the first has found no open transaction, because they would find none either.
 					if ($running->oldScope === null) {
 						break;
 					}
 				}
-				$result = $this->guard($code, 0, $this->plan->loginEvery());
+				$result = $locks[0]->lock instanceof LocalLock ? $code() : $this->guard($code, $locks);
 			} finally {
 				$this->endSteps($locks);
 			}
@@ -251,38 +245,40 @@ final class LockedRun
 		}
 	}
 
-	/** Runs the code under the guards of the lock at this place and of all later ones. */
-	private function guard(Closure $code, int $place, float $loginEvery): mixed
+	/** @param non-empty-list<RunningLock> $locks */
+	private function guard(Closure $code, array $locks): mixed
 	{
-		$one = $this->held[$place];
-		if ($one->guarded === null) {
-			return $code();
-		}
-		if (!isset($this->held[$place + 1])) {
-			return $one->guarded->run($code, $this->grace, $loginEvery);
-		}
+		$guarded = $this->guarded = new GuardedRun($locks, $this->work, $this->worker);
 		try {
-			$next = fn (): mixed => $this->guard($code, $place + 1, $loginEvery);
-			return $one->guarded->run($next, $this->grace, $loginEvery);
+			return $guarded->run($code, $this->grace, $this->plan->loginEvery());
 		} finally {
-			$one->hasOutlastedWork = $one->running->lock->isHeld();
+			// The last lock is released first, so only the others can expire while a release waits for Redis.
+			foreach (array_slice($this->held, 0, -1) as $one) {
+				$one->hasOutlastedWork = $one->running->lock->isHeld();
+			}
+			// Report only now, because a job may run synchronously as well as in a worker without any harm.
+			if ($guarded->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
+				Reporter::log(WorkReports::notInterrupted($this->work, $guarded->whyNotInterrupted));
+			}
 		}
 	}
 
 	/**
 	 * Each of these does nothing if its step has not begun.
 	 *
-	 * @param list<RunningLock> $locks
+	 * @param non-empty-list<RunningLock> $locks
 	 */
 	private function endSteps(array $locks): void
 	{
-		$running = array_pop($locks);
+		$first = $locks[0];
 		try {
-			OldSnapshot::end($running);
+			while (($running = array_pop($locks)) !== null) {
+				$running->confirm = null;
+				OldSnapshot::end($running);
+			}
 		} finally {
-			$running->confirm = null;
 			if ($locks === []) {
-				StaleSaves::end($running);
+				StaleSaves::end($first);
 			} else {
 				$this->endSteps($locks);
 			}

@@ -63,7 +63,7 @@ final class TimeLimit
 	/** For how many seconds a job may wait for a list of locks. The other half of its timeout is left for its work. */
 	public function longestWait(): float
 	{
-		// Laravel 11 does not tell us the worker's --timeout, so assume its default.
+		// If there is no timeout, or we cannot see it, go by the worker's default of a minute.
 		return $this->timeout > 0 ? $this->timeout / 2 : 30.0;
 	}
 

@@ -113,10 +113,10 @@ final class Contention
 		}
 	}
 
-	/** Whether the job first found a lock held more than that many seconds ago. */
-	public function isOverdue(float $wait): bool
+	/** Since the job first found a lock held. */
+	public function secondsWaited(): int
 	{
-		return Carbon::now()->getTimestamp() - $this->since > $wait;
+		return Carbon::now()->getTimestamp() - $this->since;
 	}
 
 	/** From this time on, contention uses the job's tries. */

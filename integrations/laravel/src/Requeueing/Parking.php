@@ -56,21 +56,24 @@ final class Parking
 	/**
 	 * @param Closure(float): ?int $acquire waits that many seconds for the lock
 	 * @param float $fullWait what the job waits where parking could harm it
+	 * @param float|null $turnWait for a list that takes its locks in order: how long it may wait in line, whoever holds
+	 *        the lock
 	 * @return int|null the fence
 	 */
-	public function acquire(Closure $acquire, float $fullWait): ?int
+	public function acquire(Closure $acquire, float $fullWait, ?float $turnWait): ?int
 	{
 		$now = Carbon::now()->getTimestamp();
 		$deadline = min($this->contention->end(), $this->contention->job->retryUntil() ?: PHP_INT_MAX);
 		if ($deadline - $now <= $this->longestDelay || !$this->caller->isRepeatable) {
 			// A parked job might return too late, or be counted twice by a rate limiter.
-			$fence = $acquire($fullWait);
-		} elseif ($this->history->hasRecentTimeout() && $this->isHeldLongerThan($fullWait)) {
+			$fence = $acquire($fullWait)
+				?? ($turnWait > $fullWait ? $this->waitInLine($acquire, $fullWait, $turnWait) : null);
+		} elseif ($this->history->hasRecentTimeout() && $this->isHeldLongerThan($turnWait ?? $fullWait)) {
 			// Otherwise, many locks that are held for long would cost a wait each. A recent holder is still worth one.
 			$fence = $acquire(0.0);
 		} else {
 			$fence = $acquire($this->history->lastRefused === $this->tag ? 0.0 : self::MOMENT)
-				?? $this->waitInLine($acquire, $fullWait, $this->contention->isOverdue($fullWait));
+				?? $this->waitInLine($acquire, $fullWait, $turnWait);
 		}
 		$this->history->lastRefused = $fence === null ? $this->tag : null;
 		return $fence;
@@ -100,7 +103,7 @@ final class Parking
 		}
 		$wasParkedBefore = $this->contention->refunds > 0;
 		if ($wasParkedBefore && $this->mayBePostponed()) {
-			$waited = Carbon::now()->getTimestamp() - $this->contention->since;
+			$waited = $this->contention->secondsWaited();
 			JobRun::after($this->contention->job, fn () => $this->jobs->postponeOthers($delay, $waited));
 		}
 		// The holder may have ended before it could see this job.
@@ -120,15 +123,18 @@ final class Parking
 	 *
 	 * @param Closure(float): ?int $acquire
 	 */
-	private function waitInLine(Closure $acquire, float $wait, bool $isOverdue): ?int
+	private function waitInLine(Closure $acquire, float $fullWait, ?float $turnWait): ?int
 	{
 		$holder = Holder::find($this->client, $this->name);
 		$wakes = JobLabel::wakes($this->contention->job, $holder);
+		// A holder without details gets no long wait, because nothing says how long it has had the lock.
+		$wait = $holder === null ? $fullWait : $turnWait ?? $fullWait;
+		$isOverdue = $turnWait !== null || $this->contention->secondsWaited() > $fullWait;
 		if (($wakes && !$isOverdue) || time() - ($holder->since ?? time()) > $wait) {
 			return null;
 		}
 		[$client, $name] = $this->store->locate($this->waiterName, false);
-		$waiter = $client->lock($name, WaitHistory::PAUSE, autoRelease: false);
+		$waiter = $client->lock($name, max(WaitHistory::PAUSE, $wait), autoRelease: false);
 		$start = WaitHistory::now();
 		$waiterFence = rescue(static fn (): ?int => $waiter->acquire());
 		if ($waiterFence === null) {

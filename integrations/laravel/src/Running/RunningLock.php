@@ -38,7 +38,7 @@ final class RunningLock
 	/** @var (Closure(): bool)|null from Confirmation, while fenced work runs. It asks Redis whether that may go on */
 	public ?Closure $confirm = null;
 
-	/** From GuardedRun, while checkpoints may stop the work. */
+	/** From GuardedRun, while checkpoints may stop the work. Only the work's first lock has it. */
 	public ?Guard $guard = null;
 
 	/** From StaleSaves, which numbers fenced work in the order in which it begins. Only its first lock has the number. */

@@ -361,7 +361,7 @@ final class OperationsTest extends QueueTestCase
 		$running = new RunningLock('a', $counting);
 		$running->begin();
 		try {
-			(new GuardedRun($counting, $running, Work::ofJob(new FencedJob('a'))))->run($job, INF, INF);
+			(new GuardedRun([$running], Work::ofJob(new FencedJob('a'))))->run($job, INF, INF);
 			return true;
 		} catch (LostException) {
 			return false;

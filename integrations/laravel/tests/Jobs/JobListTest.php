@@ -111,6 +111,14 @@ final class JobListTest extends RunTestCase
 		$this->assertSame([1, ['a', 'call:1']], [$job->calls, ScriptedJob::$result]);
 	}
 
+	/** Xdebug ends a program at a depth of 512. */
+	public function testALongListKeepsTheCallStackShallow(): void
+	{
+		$depth = static fn (): int => count(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS));
+		$names = array_map(static fn (int $id) => "sku:$id", range(1, 100));
+		$this->assertLessThan(400, $this->runSynchronously($depth, [Fenced::writes($names)]));
+	}
+
 	public function testAnEmptyListIsRefused(): void
 	{
 		$this->assertThrows(static fn () => Fenced::writes([]), InvalidArgumentException::class, 'not 0');

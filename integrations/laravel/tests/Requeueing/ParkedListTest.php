@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Laravel\Tests\Requeueing;
 
+use App\Jobs\PlainJob;
 use App\Jobs\ScriptedJob;
 use Illuminate\Support\Facades\Cache;
 use Illuminate\Support\Facades\DB;
@@ -106,7 +107,7 @@ final class ParkedListTest extends ContendedQueueTestCase
 	}
 
 	#[DataProvider('queues')]
-	public function testOnlyAnOverdueJobKeepsALockWhileItWaitsForTheNext($queue): void
+	public function testOnlyAJobThatHasReturnedKeepsALockWhileItWaitsForTheNext($queue): void
 	{
 		$this->useQueue($queue);
 		$lock = $this->hold('b');
@@ -120,6 +121,21 @@ final class ParkedListTest extends ContendedQueueTestCase
 			$lock->release();
 		});
 		$this->assertSame([true, ['list']], [$holdsFirst, $this->jobsThatSaid()]);
+	}
+
+	/** A holder that is older than the wait gets none, because the lock may stay busy for much longer. */
+	#[TestWith([4, false])]
+	#[TestWith([60, true])]
+	public function testTheWaitOfAnOverdueJobGrowsUntilItOutlastsTheHolders($waited, $runs): void
+	{
+		$this->freezeTime();
+		$lock = $this->hold('b');
+		dispatch((new PlainJob('list'))->through([Fenced::writes(['a', 'b'])->releaseAfter(1, 1)]));
+		$this->runJobs();
+		$since = Cache::client()->inspect('b', details: true)['details']['since'];
+		$this->until(fn () => time() - $since > 2);
+		$this->travel($waited)->seconds();
+		$this->assertSame([$runs, $runs ? ['list'] : []], [$this->waitsFor($lock), $this->jobsThatSaid()]);
 	}
 
 	private function hold($name): RedisLock

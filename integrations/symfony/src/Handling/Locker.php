@@ -19,7 +19,6 @@ use RedisLock\Symfony\Checkpoint\Checkpoints;
 use RedisLock\Symfony\Config\Timeouts;
 use RedisLock\Symfony\Locks\LockName;
 use RedisLock\Symfony\Messenger\KeptLockStamp;
-use RedisLock\Symfony\Messenger\LockHeldElsewhereException;
 use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Requeueing\Turns;
 use RedisLock\Symfony\Requeueing\Waker;
@@ -91,12 +90,14 @@ final class Locker
 		}
 		if ($required->fenceWrites) {
 			$claims = [];
+			$check = null;
 			foreach ($required->names as $name) {
 				$held = $dispatch->held()[$name];
 				$lender = $dispatch->lenderOf($name);
 				$claims[$name] = $dispatch->claims()[$name] ?? $lender?->claims()[$name] ?? $this->writes->claim($held);
 				if ($lender === null) {
-					$held->reacquisition->relyOn($this->writes->successorCheck($claims[$name]));
+					$check = $check?->withClaim($claims[$name]) ?? $this->writes->successorCheck($claims[$name]);
+					$held->reacquisition->relyOn($check);
 				}
 			}
 			$dispatch->fence($claims, $dispatch->mayLockLate ? $this->writes->open($claims) : null);
@@ -160,51 +161,36 @@ final class Locker
 		float $wait,
 		bool $mayTakeTurn,
 	): bool {
-		if ($this->tryAll($dispatch, $required, $work, $wait)) {
+		if ($this->allLocks($dispatch, $required, $work, INF)->take($wait) === null) {
 			return true;
 		}
 		if ($work->envelope === null) {
 			return false;
 		}
 		$this->leaveOthers($required, $work->envelope, $dispatch->busyLock());
-		$inTurn = fn (float $wait, float $end): ?string =>
-			$this->tryAll($dispatch, $required, $work, $wait, $end) ? null : $dispatch->busyLock();
+		$inTurn = fn (float $wait, float $total): ?string =>
+			$this->allLocks($dispatch, $required, $work, $total)->takeInOrder($wait);
 		$this->turns ??= new Turns($this->client);
 		return $mayTakeTurn && $this->turns->take($required, $work->envelope, $dispatch->busyLock(), $inTurn);
 	}
 
-	/** @param float|null $turnEnd until this time, by hrtime(), it keeps each lock while it waits for the next */
-	private function tryAll(
-		Dispatch $dispatch,
-		Requirement $required,
-		Work $work,
-		float $wait,
-		?float $turnEnd = null,
-	): bool {
-		$take = function (string $name, float $wait, Closure $next) use ($dispatch, $required, $work, $turnEnd): void {
+	private function allLocks(Dispatch $dispatch, Requirement $required, Work $work, float $longestWait): AllLocks
+	{
+		$taken = [];
+		$acquire = function (string $name, float $wait) use ($dispatch, $required, $work, &$taken): bool {
 			$awaitsCommit = $dispatch->hasFinished($name);
-			$wait = max(0.0, min($wait, ($turnEnd ?? INF) - hrtime(true) / 1e9));
-			if (!$this->hold($dispatch, $required->only($name), $work, $wait)) {
-				throw new LockHeldElsewhereException($name, 'the work has not run');
+			$isHeld = $this->hold($dispatch, $required->only($name), $work, $wait);
+			if ($isHeld) {
+				$taken[] = [$name, $awaitsCommit];
 			}
-			try {
-				$next();
-			} catch (Throwable $problem) {
-				$dispatch->giveBack($name, $awaitsCommit);
-				throw $problem;
+			return $isHeld;
+		};
+		$releaseAll = static function () use ($dispatch, &$taken): void {
+			while (($last = array_pop($taken)) !== null) {
+				$dispatch->giveBack(...$last);
 			}
 		};
-		$all = new AllLocks($required->names, $take, static fn ($one) => $one instanceof LockHeldElsewhereException);
-		try {
-			if ($turnEnd === null) {
-				$all->run($wait, static fn () => null);
-			} else {
-				$all->runInOrder($wait, static fn () => null);
-			}
-			return true;
-		} catch (LockHeldElsewhereException) {
-			return false;
-		}
+		return new AllLocks($required->names, $acquire, $releaseAll, $longestWait);
 	}
 
 	/** Gives up what a message has of its other locks, now that one of them is busy. It may not have asked for all. */
@@ -219,7 +205,7 @@ final class Locker
 			}
 			// A release wakes only one message, so this one passes on the turn that it cannot use.
 			if ($token !== null || $envelope->last(WokenStamp::class) !== null) {
-				$this->waker?->noteRelease($name, 0.0, wasUsed: false);
+				$this->waker?->noteRelease($client, $name, 0.0, wasUsed: false);
 			}
 		}
 	}
@@ -311,7 +297,8 @@ final class Locker
 		$held->isEnded = true;
 		$held->reacquisition->end();
 		// Also for a lock that is kept, because it is released if no retry follows.
-		$this->waker?->noteRelease($held->lock->name, $held->minHold - $held->age() / 1e9, $held->hasFailed !== null);
+		$remainingHold = $held->minHold - $held->age() / 1e9;
+		$this->waker?->noteRelease($held->client, $held->lock->name, $remainingHold, $held->hasFailed !== null);
 		$message = $held->keepFor;
 		// KeptLocks is a WeakMap, whose values must not refer to their keys.
 		$held->keepFor = null;

@@ -26,9 +26,8 @@ use Symfony\Component\Messenger\Envelope;
  */
 final class Turns
 {
-	/** Seconds that a turn waits for each lock, and for all of them. */
-	private const WAIT = 2.0;
-	private const TOTAL_WAIT = 6.0;
+	/** Seconds. It is below the half minute after which SQS delivers a message again by default. */
+	private const LONGEST_TURN = 20.0;
 
 	/** Seconds for which a lock counts as contended after a refusal. That covers the longest default delay. */
 	private const CONTENDED_FOR = 32.0;
@@ -46,24 +45,31 @@ final class Turns
 	/**
 	 * Call it when a worker's message was refused, and holds no lock.
 	 *
-	 * @param Closure(float, float): ?string $acquire takes the locks in their order. It gets the wait for each, and the
-	 *        end of all waits by hrtime(). It returns the name of a lock that has stayed busy, or null
+	 * @param Closure(float, float): ?string $acquire takes the locks in their order. It gets the seconds to wait for
+	 *        each, and for all. It returns the name of a lock that has stayed busy, or null
 	 * @return bool whether the message has all its locks
 	 */
 	public function take(Requirement $required, Envelope $envelope, string $busy, Closure $acquire): bool
 	{
-		if ($required->dropIfHeld && RequeueCount::Contention->of($envelope) === 0) {
+		$requeues = RequeueCount::Contention->of($envelope);
+		if ($required->dropIfHeld && $requeues === 0) {
 			return false;
 		}
+		// The wait begins at two seconds. From the third requeue, it doubles until it outlasts the holders.
+		$wait = 2.0 ** max(1, min($requeues - 1, 5));
+		// A lock that is not renewed in the background must still have time left for the handler.
+		$limit = Capabilities::renews() && $required->renewFor > 0.0 ? INF : $required->ttl / 2;
+		$total = min(3 * $wait, self::LONGEST_TURN, $limit);
+		$wait = min($wait, $total);
 		$client = ($this->client)();
 		try {
-			$states = $this->inspect($client, $required, $envelope);
+			$states = $this->inspect($client, $required, $envelope, $wait);
 			$other = $states === null ? null : self::findOtherContended($client, $states, $busy);
 			if ($other === null) {
 				return false;
 			}
 			$pair = hash('xxh128', serialize(array_values(array_intersect($required->names, [$busy, $other]))));
-			$turn = ClientFactory::withoutFences($client)->lock("redislock:turn:$pair", self::TOTAL_WAIT);
+			$turn = ClientFactory::withoutFences($client)->lock("redislock:turn:$pair", max($total, 1.0));
 			if ($turn->acquire() === null) {
 				return false;
 			}
@@ -71,9 +77,7 @@ final class Turns
 			// The message is requeued, as it would be after an outage too.
 			return false;
 		}
-		// A lock that is not renewed in the background must still have time left for the handler.
-		$limit = Capabilities::renews() && $required->renewFor > 0.0 ? INF : $required->ttl / 2;
-		$stillBusy = $acquire(self::WAIT, hrtime(true) / 1e9 + min(self::TOTAL_WAIT, $limit));
+		$stillBusy = $acquire($wait, $total);
 		if ($stillBusy !== null) {
 			unset($this->slowHolders[$stillBusy]);
 			$this->slowHolders[$stillBusy] = $states[$stillBusy]['fence'];
@@ -88,15 +92,18 @@ final class Turns
 	}
 
 	/** @return array<array<string, mixed>>|null the state of each lock, by name. null: the message must not wait */
-	private function inspect(LockProvider $client, Requirement $required, Envelope $envelope): ?array
+	private function inspect(LockProvider $client, Requirement $required, Envelope $envelope, float $wait): ?array
 	{
 		$states = [];
 		foreach ($required->names as $name) {
 			$state = $client->inspect(LockName::fit($name), details: true);
-			$isSlow = $state['held'] && array_key_exists($name, $this->slowHolders)
+			$holder = Holder::of($state);
+			$hasOutlastedTurn = $state['held'] && array_key_exists($name, $this->slowHolders)
 				&& $this->slowHolders[$name] === $state['fence'];
+			// Give no long wait to a holder that is already older than that wait, because it may be dead.
+			$isSlow = $hasOutlastedTurn || ($wait > 2.0 && time() - ($holder->since ?? time()) > $wait);
 			// A message that waits for its own earlier delivery would run a second time.
-			if ($isSlow || MessageLabel::matches($envelope, Holder::of($state)->label ?? '')) {
+			if ($isSlow || MessageLabel::matches($envelope, $holder->label ?? '')) {
 				return null;
 			}
 			$states[$name] = $state;

@@ -35,13 +35,13 @@ final class Waker
 	/** A lock can look free and still be refused, as on a split quorum. Its messages must not circle without delay. */
 	private const MAX_FREE_REFUSALS = 10;
 
-	/** @var array<array-key, true> by lock */
+	/** @var array<array-key, LockProvider> by lock: its client, because flush() may run after its tenant has ended */
 	private array $parked = [];
 
 	/** @var list<array{string, string, mixed}> the lock, the transport and the ID of each pending message */
 	private array $pending = [];
 
-	/** @var array<array-key, float> by lock: the Unix time from which it is free */
+	/** @var array<array-key, array{LockProvider, float}> by lock: its client, and the Unix time from which it is free */
 	private array $released = [];
 
 	/** How often in a row a lock was free just after it was refused. */
@@ -65,7 +65,7 @@ final class Waker
 	{
 		$this->attempt($lock, function () use (&$envelope, $lock, $transport, $isPending): void {
 			if (isset($this->queues[$transport]) && $this->queues[$transport]() !== null) {
-				$this->parked[$lock] = true;
+				$this->parked[$lock] = ($this->client)();
 				$envelope = $envelope->with(new ParkedStamp($lock, $isPending));
 			}
 		});
@@ -85,12 +85,12 @@ final class Waker
 	 * @param float $remainingHold seconds for which a minimum hold still keeps the lock
 	 * @param bool $wasUsed false: no work has run under it, for example because another lock of its message was busy
 	 */
-	public function noteRelease(string $lock, float $remainingHold, bool $wasUsed): void
+	public function noteRelease(LockProvider $client, string $lock, float $remainingHold, bool $wasUsed): void
 	{
 		if ($wasUsed) {
 			$this->freeRefusals = 0;
 		}
-		$this->released[$lock] = microtime(true) + $remainingHold;
+		$this->released[$lock] = [$client, microtime(true) + $remainingHold];
 		if (count($this->released) > self::MAX_RELEASES) {
 			unset($this->released[array_key_first($this->released)]);
 		}
@@ -111,21 +111,21 @@ final class Waker
 			$tag = ParkingSerializer::tag($lock);
 			$this->attempt($lock, fn () => $this->queues[$transport]()?->allowWaking($id, $tag));
 		}
-		foreach (array_keys($parked) as $lock) {
-			$this->attempt("$lock", fn () => $this->afterParking("$lock"));
+		foreach ($parked as $lock => $client) {
+			$this->attempt("$lock", fn () => $this->afterParking($client, "$lock"));
 		}
-		foreach ($released as $lock => $freeAt) {
+		foreach ($released as $lock => [$client, $freeAt]) {
 			// If Redis has failed, each further lock could cost a timeout.
-			if (!$this->attempt("$lock", fn () => $this->afterRelease("$lock", $freeAt))) {
+			if (!$this->attempt("$lock", fn () => $this->afterRelease($client, "$lock", $freeAt))) {
 				return;
 			}
 		}
 	}
 
-	private function afterParking(string $lock): void
+	private function afterParking(LockProvider $client, string $lock): void
 	{
-		$this->flag($lock)->setFor($this->longestDelay());
-		if ($this->isHeld($lock)) {
+		self::flag($client, $lock)->setFor($this->longestDelay());
+		if (self::isHeld($client, $lock)) {
 			$this->freeRefusals = 0;
 		} elseif (++$this->freeRefusals <= self::MAX_FREE_REFUSALS) {
 			// The holder may have looked for parked messages before this one was there.
@@ -133,15 +133,15 @@ final class Waker
 		}
 	}
 
-	private function afterRelease(string $lock, float $freeAt): void
+	private function afterRelease(LockProvider $client, string $lock, float $freeAt): void
 	{
 		// An application without a doctrine:// transport needs no call to Redis.
-		if ($this->queues() === [] || !$this->flag($lock)->isSet()) {
+		if ($this->queues() === [] || !self::flag($client, $lock)->isSet()) {
 			return;
 		}
 		if ($freeAt > microtime(true)) {
 			$this->wake($lock, (int) ceil($freeAt));
-		} elseif (!$this->isHeld($lock)) {
+		} elseif (!self::isHeld($client, $lock)) {
 			$this->wake($lock, time());
 		}
 	}
@@ -174,14 +174,14 @@ final class Waker
 		return (int) ceil($this->maxDelay) + 2;
 	}
 
-	private function flag(string $lock): ParkedFlag
+	private static function flag(LockProvider $client, string $lock): ParkedFlag
 	{
-		return new ParkedFlag(($this->client)(), ParkingSerializer::tag($lock));
+		return new ParkedFlag($client, ParkingSerializer::tag($lock));
 	}
 
-	private function isHeld(string $lock): bool
+	private static function isHeld(LockProvider $client, string $lock): bool
 	{
-		return ($this->client)()->inspect(LockName::fit($lock))['held'];
+		return $client->inspect(LockName::fit($lock))['held'];
 	}
 
 	/** @return bool false: the step has failed, which is only logged */

@@ -9,9 +9,11 @@ use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Client;
 use RedisLock\Symfony\Messenger\LockStamp;
+use RedisLock\Symfony\Requeueing\RequeueCount;
 use RedisLock\Symfony\Tests\Support\Child;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Exception\UnrecoverableMessageHandlingException;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\DelayStamp;
 use Symfony\Component\Messenger\Stamp\ReceivedStamp;
@@ -127,14 +129,35 @@ final class WakeListTest extends WakeTestCase
 		$this->assertSame(isset($labels['a']), $client->inspect('a')['held']);
 	}
 
+	/** Otherwise, two locks whose holders each take more than two seconds would starve the message. */
+	#[TestWith([2, 2])]
+	#[TestWith([4, 8])]
+	#[TestWith([100, 20])]
+	public function testItsWaitGrowsWithItsRequeues(int $requeues, int $seconds): void
+	{
+		$app = $this->start('sqlite', 'in-memory');
+		$client = $app->service(Client::class);
+		$rivals = [$client->lock('a', 120, label: 'one'), $client->lock('b', 120, label: 'other')];
+		array_map(static fn ($rival) => $rival->acquire(), $rivals);
+		$before = $rivals[0]->remaining();
+		// This application limits its requeues, so the message fails after its wait.
+		try {
+			self::deliver($app, $requeues);
+		} catch (UnrecoverableMessageHandlingException) {
+		}
+		$this->assertSame($seconds, (int) round($before - $rivals[0]->remaining()));
+	}
+
 	private static function send(Kernel $app, string $label, string $queue = 'php'): void
 	{
 		$app->service('messenger.default_bus')->dispatch(new ListTask($label), [new TransportNamesStamp($queue)]);
 	}
 
-	private static function deliver(Kernel $app): Envelope
+	private static function deliver(Kernel $app, int $requeues = 0): Envelope
 	{
 		$stamps = [new ReceivedStamp('memory'), new ConsumedByWorkerStamp(), new TransportMessageIdStamp(7)];
-		return $app->service('messenger.default_bus')->dispatch(new ListTask('list'), $stamps);
+		$envelope = new Envelope(new ListTask('list'), $stamps);
+		$envelope = $requeues === 0 ? $envelope : RequeueCount::Contention->set($envelope, $requeues);
+		return $app->service('messenger.default_bus')->dispatch($envelope);
 	}
 }
