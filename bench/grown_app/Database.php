@@ -24,7 +24,7 @@ final class Database
 
 	private const FUNCTIONS = 610;
 
-	private const PARKED_JOBS = 7_300;
+	private const SNOOZED_JOBS = 7_300;
 
 	private const FENCE_ROWS = 4_100;
 
@@ -111,7 +111,7 @@ final class Database
 		$due = time() + 40_000;
 		$payload = json_encode(['data' => str_repeat('x', 700), 'redislock_parked' => md5('another lock') . ':1']);
 		$pdo->exec('INSERT INTO jobs (queue, payload, attempts, available_at, created_at) '
-			. "SELECT 'default', '$payload', 0, $due, 0 FROM " . $this->numbers($added * self::PARKED_JOBS));
+			. "SELECT 'default', '$payload', 0, $due, 0 FROM " . $this->numbers($added * self::SNOOZED_JOBS));
 		$name = "CONCAT('old:$scale:', seq)" . ($isMySql ? '' : '::bytea');
 		$pdo->exec("INSERT INTO redislock_fences SELECT $name, 1, 1 FROM " . $this->numbers($added * self::FENCE_ROWS));
 		$pdo->query($isMySql ? 'ANALYZE TABLE jobs, orders, items, redislock_fences' : 'ANALYZE');

@@ -19,21 +19,21 @@ use RedisLock\Laravel\Reload\MissingModel;
 use RedisLock\Laravel\Reload\Restorations;
 use RedisLock\Laravel\Reload\UnreachableOrigin;
 use RedisLock\Laravel\Requeueing\Contention;
-use RedisLock\Laravel\Requeueing\Parking;
+use RedisLock\Laravel\Requeueing\Snoozing;
 use RedisLock\Laravel\Requeueing\Redelivery;
 use RedisLock\Laravel\Requeueing\Requeue;
 use RedisLock\Laravel\Requeueing\WakeUps;
 use RedisLock\Laravel\Support\Rescue;
 
 /**
- * Decides whether a delivered job runs now. One that does not is parked, requeued, dropped or failed.
+ * Decides whether a delivered job runs now. One that does not is snoozed, requeued, dropped or failed.
  *
  * Delivery asks in this order, and the job runs if it passes all three:
  * 1. Does it get all its locks? acquire(), or else settleWithoutLock().
  * 2. Is its work still to do? settleIfDone().
  * 3. Are its models current? Or else settleWithoutReload().
  *
- * Parking chooses how long the worker waits, Requeue returns the job, and Contention decides whether that uses a
+ * Snoozing chooses how long the worker waits, Requeue returns the job, and Contention decides whether that uses a
  * try. A job that has started fails by its own exception, by a lost lock (Locking/GuardedRun) or by a flagged
  * ID (Once/UnfinishedWork).
  *
@@ -47,10 +47,10 @@ final class Admission
 	/** The lock that the job has asked for last. If the job is turned away, it is the busy one. */
 	private string $lock;
 
-	/** @var array<Parking> by the name of the lock */
-	private array $parkings = [];
+	/** @var array<Snoozing> by the name of the lock */
+	private array $snoozings = [];
 
-	/** Null unless the job can be parked. */
+	/** Null unless the job can be snoozed. */
 	private readonly ?WakeUps $wakeUps;
 
 	private readonly ?Redelivery $redelivery;
@@ -63,8 +63,8 @@ final class Admission
 		private readonly ?Store $store,
 		private readonly Caller $caller,
 	) {
-		$parks = $store !== null && $contention !== null && Contention::knows($contention->job) && $terms->parks();
-		$this->wakeUps = $parks ? new WakeUps($contention) : null;
+		$snoozes = $store !== null && $contention !== null && Contention::knows($contention->job) && $terms->snoozes();
+		$this->wakeUps = $snoozes ? new WakeUps($contention) : null;
 		$this->lock = $terms->names[0];
 		$this->redelivery = $store !== null && $terms->dropsIfHeld ? Redelivery::of($job->job ?? null, $store) : null;
 	}
@@ -83,26 +83,26 @@ final class Admission
 
 	/**
 	 * @param bool $mayWaitInLine false if the job only tries this lock, because it holds others of its list
-	 * @param float|null $turnWait as for Parking::acquire()
+	 * @param float|null $turnWait as for Snoozing::acquire()
 	 */
 	public function acquire(Acquisition $lock, float $wait, bool $mayWaitInLine, ?float $turnWait = null): bool
 	{
 		$this->lock = $lock->name;
-		$parking = $this->parking($lock->name);
+		$snoozing = $this->snoozing($lock->name);
 		$fence = null;
 		if ($wait > 0 && !$this->hasWaited && $this->mayHaveQueuedModels()) {
 			// Only a first try without a wait tells whether another holder came in between.
 			$fence = $lock->acquire(0.0);
 			$this->hasWaited = $fence === null;
 		}
-		$fence ??= $parking === null || !$mayWaitInLine
+		$fence ??= $snoozing === null || !$mayWaitInLine
 			? $lock->acquire($wait)
-			: $parking->acquire($lock->acquire(...), $wait, $turnWait);
+			: $snoozing->acquire($lock->acquire(...), $wait, $turnWait);
 		if ($fence === null) {
 			$this->hasWaited = true;
-		} elseif ($parking !== null) {
-			$parking->acquired();
-			$this->wakeUps?->add($parking->jobs);
+		} elseif ($snoozing !== null) {
+			$snoozing->acquired();
+			$this->wakeUps?->add($snoozing->jobs);
 		}
 		return $fence !== null;
 	}
@@ -113,7 +113,7 @@ final class Admission
 		if ($this->contention?->refunds > 0) {
 			// Wake a job for each other lock, because this job may have been woken for one that it has not reached.
 			foreach ($this->wakeUps === null ? [] : array_diff($this->terms->names, [$this->lock]) as $other) {
-				$this->wakeUps->add($this->parking($other)->jobs);
+				$this->wakeUps->add($this->snoozing($other)->jobs);
 			}
 		}
 		$name = $this->terms->limit === null ? $this->lock : "$this->lock:semaphore";
@@ -204,16 +204,16 @@ final class Admission
 
 	private function requeue(): Requeue
 	{
-		return new Requeue($this->job, $this->terms, $this->lock, $this->parking($this->lock), $this->caller);
+		return new Requeue($this->job, $this->terms, $this->lock, $this->snoozing($this->lock), $this->caller);
 	}
 
 	/** Call it before the job runs, because the job may switch the store to another tenant. */
-	private function parking(string $name): ?Parking
+	private function snoozing(string $name): ?Snoozing
 	{
 		if ($this->wakeUps === null) {
 			return null;
 		}
 		$longestDelay = min($this->terms->delays()[1], 86400);
-		return $this->parkings[$name] ??= new Parking($this->contention, $this->caller, $this->store, $name, $longestDelay);
+		return $this->snoozings[$name] ??= new Snoozing($this->contention, $this->caller, $this->store, $name, $longestDelay);
 	}
 }

@@ -37,7 +37,7 @@ use RedisLock\Pdo\CannotFenceException;
  */
 final class Delivery
 {
-	/** How often a job asks for the locks of its list before it is parked, because other jobs need its worker. */
+	/** How often a job asks for the locks of its list before it is snoozed, because other jobs need its worker. */
 	private const MAX_ROUNDS = 5;
 
 	/** In seconds. */
@@ -90,7 +90,7 @@ final class Delivery
 			fn (): mixed => $this->runJob($run, $admission, $next, $minHold),
 			fn (string $busy) => $this->settleWithoutLock($run, $admission, $busy, $entry),
 			// Other jobs keep trying until their wait ends, because they would throw, be dropped or not be woken.
-			$isQueuedList && $this->terms->parks() ? self::MAX_ROUNDS : PHP_INT_MAX,
+			$isQueuedList && $this->terms->snoozes() ? self::MAX_ROUNDS : PHP_INT_MAX,
 			$turnWait,
 		);
 	}
@@ -147,7 +147,7 @@ final class Delivery
 	/** @param array<mixed> $payload that of the entry */
 	private function prepare(?Job $entry, array $payload): LockedRun
 	{
-		$wakes = $this->terms->parks() && Contention::knows($this->queued);
+		$wakes = $this->terms->snoozes() && Contention::knows($this->queued);
 		$label = JobLabel::from($this->job, $payload, $wakes ? $entry : null);
 		$worker = $this->caller->dedicatedWorker;
 		$process = $worker === null ? null : new WorkerProcess($worker, $this->caller->isDaemon);

@@ -28,7 +28,7 @@ final class Terms
 		public readonly ?float $wait,
 		public readonly ?float $grace,
 		public readonly ?int $requeueFor,
-		public readonly bool $prefersParking,
+		public readonly bool $prefersSnoozing,
 		public readonly bool $dropsIfHeld,
 		public readonly bool $hasMinHold,
 		private readonly ?array $delays,
@@ -40,9 +40,9 @@ final class Terms
 	 * Whether the job waits in its queue to be woken. A job with a minimum hold time cannot, because nothing wakes it
 	 * when that time ends.
 	 */
-	public function parks(): bool
+	public function snoozes(): bool
 	{
-		return $this->prefersParking && !$this->dropsIfHeld && $this->limit === null && !$this->hasMinHold;
+		return $this->prefersSnoozing && !$this->dropsIfHeld && $this->limit === null && !$this->hasMinHold;
 	}
 
 	/** Whether the application has left fenced writes to the default, and so may never have created the table. */

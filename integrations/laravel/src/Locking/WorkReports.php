@@ -25,7 +25,7 @@ final class WorkReports
 	 */
 	public static function check(Work $work, Terms $terms, array $settings): void
 	{
-		if ($terms->prefersParking) {
+		if ($terms->prefersSnoozing) {
 			$fenced = $settings['fenced'] ?? null;
 			self::checkReplacedByWrites($work, 'wait', $fenced['wait'] ?? null, 'waitFor()');
 			if ($terms->grace === INF && $work->kind === 'job') {

@@ -26,8 +26,8 @@ use ReflectionProperty;
  */
 final class Contention
 {
-	/** In the payload of a parked job. It must not outlast that parking, or a wake-up could end another delay. */
-	public const PARKED = 'redislock_parked';
+	/** In the payload of a snoozed job. It must not outlast that snoozing, or a wake-up could end another delay. */
+	public const SNOOZED = 'redislock_parked';
 
 	private const FIELD = 'redislock_contention';
 
@@ -108,7 +108,7 @@ final class Contention
 	{
 		$payload = json_decode($event->job->payload);
 		if (isset($payload->{self::FIELD})) {
-			unset($payload->{self::FIELD}, $payload->{self::PARKED});
+			unset($payload->{self::FIELD}, $payload->{self::SNOOZED});
 			$event->job->payload = self::encode($payload);
 		}
 	}
@@ -144,7 +144,7 @@ final class Contention
 		// Unlike the reserved copy, the raw body of a Redis job does not count this attempt yet.
 		$payload = json_decode($this->job->getRawBody(), flags: JSON_THROW_ON_ERROR);
 		$payload->{self::FIELD} = [$this->since, $this->refunds + 1, ...(array) ($payload->retry_of ?? [])];
-		unset($payload->{self::HAD_LOCK}, $payload->{self::PARKED});
+		unset($payload->{self::HAD_LOCK}, $payload->{self::SNOOZED});
 		if ($this->hadLock) {
 			$payload->{self::HAD_LOCK} = true;
 		}

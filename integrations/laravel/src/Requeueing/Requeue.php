@@ -36,7 +36,7 @@ final class Requeue
 		private readonly object $job,
 		private readonly Terms $terms,
 		private readonly string $lock,
-		private readonly ?Parking $parking,
+		private readonly ?Snoozing $snoozing,
 		private readonly Caller $caller,
 	) {
 	}
@@ -58,7 +58,7 @@ final class Requeue
 			throw Busy::ofSynchronousJob($this->lock, $this->terms);
 		}
 		$delay = $this->delay((int) MockedJob::ask($job->job, $job->attempts(...)), $contention);
-		if ($contention === null || $this->parking === null) {
+		if ($contention === null || $this->snoozing === null) {
 			$delay = $contention?->refund($delay) ?? $delay;
 			$this->whenSafe($job->job, static fn () => $job->release($delay));
 		} elseif ($contention->job instanceof DatabaseJob) {
@@ -75,7 +75,7 @@ final class Requeue
 	public function forCurrentModels(Contention $contention): void
 	{
 		// The first time, the lock is about to be free.
-		$returnsAtOnce = $contention->refunds === 0 && $this->parking === null;
+		$returnsAtOnce = $contention->refunds === 0 && $this->snoozing === null;
 		$delay = $returnsAtOnce ? 0 : $this->delay($contention->job->attempts(), $contention);
 		$contention->hadLock = true;
 		$this->whenSafe($contention->job, fn () => $this->refundAndRelease($contention, $delay), forModels: true);
@@ -91,12 +91,12 @@ final class Requeue
 	 */
 	public function whenSafe(mixed $job, Closure $step, bool $forModels = false): void
 	{
-		$isParkedRow = $this->parking !== null && $job instanceof DatabaseJob;
+		$isSnoozedRow = $this->snoozing !== null && $job instanceof DatabaseJob;
 		$event = match (true) {
 			// These jobs have no delay or can be woken, and a tenant's database may still hide the queue's tables.
-			$forModels, $isParkedRow => JobAttempted::class,
+			$forModels, $isSnoozedRow => JobAttempted::class,
 			// Another driver's release(), or the job's own, may decide to delete or fail the job instead.
-			!Contention::knows($job), $this->parking === null && self::overridesRelease($this->job) => null,
+			!Contention::knows($job), $this->snoozing === null && self::overridesRelease($this->job) => null,
 			// The next worker would meet Laravel 13's marker for a crash.
 			self::countsCrashes($job) => JobAttempted::class,
 			// Earlier middleware may hold a lock that the next worker would meet, because a delay can end at once.
@@ -108,9 +108,9 @@ final class Requeue
 			return;
 		}
 		JobRun::markReleased($job);
-		$postponed = static function () use ($job, $step, $isParkedRow): void {
-			// The application's own fail() or release() wins. The UPDATE of a parked row checks the latter itself.
-			if (!$job->hasFailed() && ($isParkedRow || !QueuedJobs::hasReturned($job))) {
+		$postponed = static function () use ($job, $step, $isSnoozedRow): void {
+			// The application's own fail() or release() wins. The UPDATE of a snoozed row checks the latter itself.
+			if (!$job->hasFailed() && ($isSnoozedRow || !QueuedJobs::hasReturned($job))) {
 				$step();
 			}
 		};
@@ -139,20 +139,20 @@ final class Requeue
 	/** @return int as for Contention::refund() */
 	private function refund(Contention $contention, int $delay): int
 	{
-		return $contention->refund($delay, $this->parking?->payloadFields() ?? []);
+		return $contention->refund($delay, $this->snoozing?->payloadFields() ?? []);
 	}
 
 	private function release(Contention $contention, int $delay): void
 	{
-		if ($this->parking !== null && $contention->job instanceof DatabaseJob) {
+		if ($this->snoozing !== null && $contention->job instanceof DatabaseJob) {
 			self::releaseInPlace($contention->job, $delay);
 		} else {
 			$contention->job->release($delay);
 		}
-		$this->parking?->parked($delay);
+		$this->snoozing?->snoozed($delay);
 	}
 
-	/** Laravel's release() would insert a new row behind all others, but a parked job keeps its position. */
+	/** Laravel's release() would insert a new row behind all others, but a snoozed job keeps its position. */
 	private static function releaseInPlace(DatabaseJob $job, int $delay): void
 	{
 		// @phpstan-ignore property.notFound (the record has the row's columns)

@@ -7,21 +7,21 @@ namespace RedisLock\Laravel\Requeueing;
 use RedisLock\Laravel\Queue\JobRun;
 
 /**
- * Wakes one parked job for each of a job's locks when that job ends. It takes the locks together, so that a list
+ * Wakes one snoozed job for each of a job's locks when that job ends. It takes the locks together, so that a list
  * searches the queue only once if nobody waits.
  *
  * @internal
  */
 final class WakeUps
 {
-	/** @var array<int, ParkedJobs> by object ID */
+	/** @var array<int, SnoozedJobs> by object ID */
 	private array $locks = [];
 
 	public function __construct(private readonly Contention $contention)
 	{
 	}
 
-	public function add(ParkedJobs $lock): void
+	public function add(SnoozedJobs $lock): void
 	{
 		if ($this->locks === []) {
 			JobRun::after($this->contention->job, $this->run(...));
@@ -31,6 +31,6 @@ final class WakeUps
 
 	private function run(): void
 	{
-		ParkedJobs::wakeOneOfEach(array_values($this->locks), $this->contention->refunds > 0);
+		SnoozedJobs::wakeOneOfEach(array_values($this->locks), $this->contention->refunds > 0);
 	}
 }

@@ -112,7 +112,7 @@ require_once __DIR__ . '/../../../pdo/tests/Reliances/Wildcards.php';
  * Queue/, Requeueing/, CallStack::jobMiddleware()
  *   Job::$released, DatabaseJob::$database, DatabaseQueue::$table; rows are popped by id; the keys :delayed and
  *   :notify; stack: Pipeline, dispatchThroughMiddleware, Worker::process.
- *   On a change: ReflectionException; ParkingTest, OutlivingJobTest, TenantJobTest.
+ *   On a change: ReflectionException; SnoozingTest, OutlivingJobTest, TenantJobTest.
  *
  * Requeueing/Requeue
  *   The payload's countCrashesAsExceptions; the worker removes its marker for a crash before JobAttempted.

@@ -22,7 +22,7 @@ final class InspectTest extends ContendedQueueTestCase
 	#[TestWith(['redis', 'phpredis'])]
 	#[TestWith(['redis', 'predis'])]
 	#[TestWith(['database', 'phpredis'])]
-	public function testEachCommandCountsTheParkedJobs(string $queue, string $client): void
+	public function testEachCommandCountsTheSnoozedJobs(string $queue, string $client): void
 	{
 		$this->queue = $queue;
 		$this->useClient($client);
@@ -35,7 +35,7 @@ final class InspectTest extends ContendedQueueTestCase
 		dispatch(self::job('not parked')->delay(600));
 
 		$this->assertStringContainsString("\nparked jobs: 3\n", $this->inspect('a'));
-		$this->assertSame([3, 1, 0], array_map($this->parked(...), ['a', 'b', 'c']));
+		$this->assertSame([3, 1, 0], array_map($this->snoozed(...), ['a', 'b', 'c']));
 		$this->assertStringEndsWith(self::LISTED . "\n     3  a\n     1  b\n", $this->tool('ls'));
 		$this->assertStringEndsWith(self::LISTED . "\n     3  a\n     1  b\n", $this->tool('ls', '--waiting'));
 		$this->assertStringEndsWith(self::LISTED . "\n     1  b\n", $this->tool('inspect', 'b'));
@@ -56,13 +56,13 @@ final class InspectTest extends ContendedQueueTestCase
 		[$job->tries, $job->backoff] = [2, 600];
 		dispatch($job);
 		$this->runJobs();
-		$this->assertSame(1, $this->parked('a'));
+		$this->assertSame(1, $this->snoozed('a'));
 		$lock->release();
 		$this->travel(601)->seconds();
-		// Another holder comes at once, so nobody tidies the list of parked jobs.
+		// Another holder comes at once, so nobody tidies the list of snoozed jobs.
 		$this->app['events']->listen(JobReleasedAfterException::class, fn () => $lock->acquire());
 		$this->runJobs();
-		$this->assertSame([1, true, 0], [$this->jobsInQueue(), $lock->isHeld(), $this->parked('a')]);
+		$this->assertSame([1, true, 0], [$this->jobsInQueue(), $lock->isHeld(), $this->snoozed('a')]);
 	}
 
 	public function testAQueueThatCannotBeReadIsNamed(): void
@@ -92,9 +92,9 @@ final class InspectTest extends ContendedQueueTestCase
 		$this->assertStringContainsString("looked under the prefix \"app:$this->id:<info>\"", Artisan::output());
 	}
 
-	private function parked(string $name): int
+	private function snoozed(string $name): int
 	{
-		return json_decode($this->inspect($name, '--json'))->parked;
+		return json_decode($this->inspect($name, '--json'))->snoozed;
 	}
 
 	private function inspect(string $name, string ...$options): string

@@ -200,7 +200,7 @@ final class UnwindingWorkerTest extends ContendedQueueTestCase
 	#[TestWith([[]], 'all')]
 	#[TestWith([[JobProcessed::class]], 'JobProcessed')]
 	#[TestWith([[JobAttempted::class]], 'JobAttempted')]
-	public function testAParkedRowIsReleasedIfATestFakesEvents(array $events): void
+	public function testASnoozedRowIsReleasedIfATestFakesEvents(array $events): void
 	{
 		$this->useQueue('database');
 		Event::fake($events);
@@ -211,7 +211,7 @@ final class UnwindingWorkerTest extends ContendedQueueTestCase
 	}
 
 	#[DataProvider('requeues')]
-	public function testADeleteByEarlierMiddlewareOnlyRemovesAParkedRow(string $queue, string $how): void
+	public function testADeleteByEarlierMiddlewareOnlyRemovesASnoozedRow(string $queue, string $how): void
 	{
 		$this->useQueue($queue);
 		$this->dispatchJob([self::afterwards(fn (ScriptedJob $job) => $job->delete()), self::lock($how)], $how);
@@ -293,7 +293,7 @@ final class UnwindingWorkerTest extends ContendedQueueTestCase
 
 	#[TestWith([false], 'alone')]
 	#[TestWith([true], 'after other middleware')]
-	public function testParkingTakesFewCommandsOfTheQueue(bool $hasMiddleware): void
+	public function testSnoozingTakesFewCommandsOfTheQueue(bool $hasMiddleware): void
 	{
 		app('redis')->enableEvents();
 		app('redis')->purge('queue');
@@ -343,7 +343,7 @@ final class UnwindingWorkerTest extends ContendedQueueTestCase
 		});
 	}
 
-	/** With the label of a job of each queue, so that others are parked at once. Its release wakes nobody. */
+	/** With the label of a job of each queue, so that others are snoozed at once. Its release wakes nobody. */
 	private function hold(): void
 	{
 		$notes = array_map(fn ($queue) => ' [wakes ' . hash('xxh32', "$queue $this->id") . ']', ['redis', 'database']);
@@ -357,7 +357,7 @@ final class UnwindingWorkerTest extends ContendedQueueTestCase
 		dispatch(new ScriptedJob(fn () => $this->runs++, $middleware));
 	}
 
-	/** Lets another worker run a job that holds the lock, and that wakes a parked job when it ends. */
+	/** Lets another worker run a job that holds the lock, and that wakes a snoozed job when it ends. */
 	private function endAnotherHolder(): void
 	{
 		$this->holder->release();

@@ -74,7 +74,7 @@ final class TenantJobTest extends ContendedQueueTestCase
 		$this->assertNothingLeft();
 	}
 
-	public function testBehindALongHolderItIsParkedOutsideTheTenant(): void
+	public function testBehindALongHolderItIsSnoozedOutsideTheTenant(): void
 	{
 		$this->useQueue('database');
 		$this->mustWait = false;
@@ -90,14 +90,14 @@ final class TenantJobTest extends ContendedQueueTestCase
 
 	#[TestWith([JobProcessing::class, true])]
 	#[TestWith([JobAttempted::class, false])]
-	public function testItIsReleasedOutsideTheTenantIfATestFakesAnotherEvent(string $event, bool $isParked): void
+	public function testItIsReleasedOutsideTheTenantIfATestFakesAnotherEvent(string $event, bool $isSnoozed): void
 	{
 		$this->useQueue('database');
 		$this->mustWait = false;
 		Event::fake([$event]);
 		$reports = $this->collectReports();
 		($other = Cache::lock('a', 600))->get();
-		dispatch($this->report($isParked ? Fenced::writes('a')->fenceWrites(false) : new Fenced('a')));
+		dispatch($this->report($isSnoozed ? Fenced::writes('a')->fenceWrites(false) : new Fenced('a')));
 		$this->runJobs();
 		$this->assertCount(0, $reports);
 		$this->assertSame([null], DB::table('jobs')->pluck('reserved_at')->all());
@@ -116,7 +116,7 @@ final class TenantJobTest extends ContendedQueueTestCase
 		$this->assertSame([0, 0], [$this->runs, $this->jobsInQueue()]);
 	}
 
-	public function testAfterAWaitItStaysParkedIfTheLockIsTakenAgain(): void
+	public function testAfterAWaitItStaysSnoozedIfTheLockIsTakenAgain(): void
 	{
 		$this->useQueue('database');
 		$job = $this->report(Fenced::writes('a')->fenceWrites(false)->releaseAfter(600, 600));
@@ -130,7 +130,7 @@ final class TenantJobTest extends ContendedQueueTestCase
 		$this->assertGreaterThan(now()->timestamp, DB::table('jobs')->sole()->available_at);
 	}
 
-	public function testAJobThatIsNotParkedReturnsBehindTheBacklog(): void
+	public function testAJobThatIsNotSnoozedReturnsBehindTheBacklog(): void
 	{
 		$this->useQueue('database');
 		dispatch($this->report(self::lock()));

@@ -15,7 +15,7 @@ use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 use RedisLock\Laravel\Tests\Support\WaitObserver;
 
-/** A job is parked at once only behind a holder that will wake it. Behind any other, one worker waits. */
+/** A job is snoozed at once only behind a holder that will wake it. Behind any other, one worker waits. */
 final class HolderKindTest extends ContendedQueueTestCase
 {
 	public function testItWaitsAgainOnceALongRequestHasEnded(): void

@@ -120,7 +120,7 @@ final class WaitHistoryTest extends ContendedQueueTestCase
 
 	#[TestWith(['a lost reply'])]
 	#[TestWith(['an error'])]
-	public function testAJobIsParkedAlthoughTheAgeCheckEndsWith($fault): void
+	public function testAJobIsSnoozedAlthoughTheAgeCheckEndsWith($fault): void
 	{
 		[$server, $proxy] = $this->useProxy();
 		$holder = $this->hold('a', 'Holder [wakes ' . hash('xxh32', "$this->queue $this->id") . ']');

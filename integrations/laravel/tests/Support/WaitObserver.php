@@ -9,7 +9,7 @@ use RedisLock;
 use RedisLock\Scheduler;
 
 /**
- * Notices when this process begins a full wait for a lock, as opposed to the 20 ms that precede parking. It goes by the
+ * Notices when this process begins a full wait for a lock, as opposed to the 20 ms that precede snoozing. It goes by the
  * argument of acquire(), so the speed of the machine does not matter.
  */
 final class WaitObserver implements Scheduler

@@ -4,7 +4,7 @@ declare(strict_types=1);
 namespace RedisLock\Symfony\Console;
 
 use RedisLock\Common\Console\DoctorInput;
-use RedisLock\Common\Console\ParkedSummary;
+use RedisLock\Common\Console\SnoozedSummary;
 use RedisLock\Common\Console\ToolHelp;
 use RedisLock\Common\Console\ToolProcess;
 use RedisLock\Pdo\Console\Finding;
@@ -38,7 +38,7 @@ final class ToolCommand extends Command
 		private readonly ?CommandWarnings $warnings = null,
 		private readonly ?ServerCheck $serverCheck = null,
 		private readonly ?DoctorOptions $doctor = null,
-		private readonly ?ParkedCount $parked = null,
+		private readonly ?SnoozedCount $parked = null,
 	) {
 		parent::__construct();
 	}
@@ -78,7 +78,7 @@ final class ToolCommand extends Command
 			$environment += Finding::environment($this->findings?->all() ?? []);
 		}
 		// Before the tool runs, because a deployment may delete the class during `run`.
-		$parked = ParkedSummary::belongsTo($words) ? $this->parked : null;
+		$parked = SnoozedSummary::belongsTo($words) ? $this->parked : null;
 		$status = $tool->run($words, $environment);
 		if ($status === self::SUCCESS && $parked !== null) {
 			$output->writeln($parked->summary()->lines($tool, $words, $environment), OutputInterface::OUTPUT_RAW);

@@ -3,7 +3,7 @@ declare(strict_types=1);
 
 namespace RedisLock\Symfony\DependencyInjection;
 
-use RedisLock\Symfony\Console\ParkedCount;
+use RedisLock\Symfony\Console\SnoozedCount;
 use RedisLock\Symfony\Console\ToolCommand;
 use RedisLock\Symfony\Requeueing\DoctrineQueue;
 use RedisLock\Symfony\Requeueing\Waker;
@@ -66,8 +66,8 @@ final class ConnectionsPass implements CompilerPassInterface
 		}
 		Arguments::replace($container->getDefinition(Waker::class), 'queues', $queues);
 		if ($container->hasDefinition(ToolCommand::class)) {
-			$parked = new Definition(ParkedCount::class, [$queues]);
-			$container->getDefinition(ToolCommand::class)->setArgument('$parked', $parked);
+			$snoozed = new Definition(SnoozedCount::class, [$queues]);
+			$container->getDefinition(ToolCommand::class)->setArgument('$parked', $snoozed);
 		}
 	}
 }

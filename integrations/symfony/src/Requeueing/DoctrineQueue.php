@@ -20,7 +20,7 @@ final class DoctrineQueue
 	/** How many rows are tried, because other workers may wake or receive the first ones meanwhile. */
 	private const CANDIDATES = 3;
 
-	private const IS_PARKED = 'delivered_at IS NULL AND available_at > :due AND headers LIKE :pattern';
+	private const IS_SNOOZED = 'delivered_at IS NULL AND available_at > :due AND headers LIKE :pattern';
 
 	private function __construct(
 		private readonly Connection $connection,
@@ -46,10 +46,10 @@ final class DoctrineQueue
 	}
 
 	/**
-	 * Wakes the parked message whose delay would end first. It passes no message that was due in an earlier second.
+	 * Wakes the snoozed message whose delay would end first. It passes no message that was due in an earlier second.
 	 *
 	 * @param int $due the Unix time from which workers receive it
-	 * @param int $latest no parked message is due after this time, so later rows are not read
+	 * @param int $latest no snoozed message is due after this time, so later rows are not read
 	 */
 	public function wakeOne(string $tag, int $due, int $latest): void
 	{
@@ -57,12 +57,12 @@ final class DoctrineQueue
 		if ($this->connection->isTransactionActive()) {
 			return;
 		}
-		$parked = ['due' => $this->format($due), 'pattern' => "%\"$tag\"%"];
-		foreach ($this->candidates($parked, $latest) as $id) {
+		$snoozed = ['due' => $this->format($due), 'pattern' => "%\"$tag\"%"];
+		foreach ($this->candidates($snoozed, $latest) as $id) {
 			$woken = $this->connection->executeStatement(
 				"UPDATE $this->table SET available_at = :due, headers = REPLACE(headers, :tag, :woken)"
-					. ' WHERE id = :id AND ' . self::IS_PARKED,
-				$parked + ['id' => $id, 'tag' => self::quote($tag), 'woken' => self::quote(ParkingSerializer::WOKEN)],
+					. ' WHERE id = :id AND ' . self::IS_SNOOZED,
+				$snoozed + ['id' => $id, 'tag' => self::quote($tag), 'woken' => self::quote(SnoozingSerializer::WOKEN)],
 			);
 			if ($woken > 0) {
 				$this->notifyWorkers();
@@ -78,21 +78,21 @@ final class DoctrineQueue
 		if (!$this->connection->isTransactionActive()) {
 			$this->connection->executeStatement(
 				"UPDATE $this->table SET headers = REPLACE(headers, :pending, :tag) WHERE id = :id",
-				['id' => $id, 'pending' => self::quote(ParkingSerializer::PENDING), 'tag' => self::quote($tag)],
+				['id' => $id, 'pending' => self::quote(SnoozingSerializer::PENDING), 'tag' => self::quote($tag)],
 			);
 		}
 	}
 
-	/** @return array<string, string> the tag of each parked message, by a key that identifies its row */
-	public function parkedTags(): array
+	/** @return array<string, string> the tag of each snoozed message, by a key that identifies its row */
+	public function snoozedTags(): array
 	{
 		$sql = "SELECT id, headers FROM $this->table WHERE queue_name = ? AND delivered_at IS NULL AND headers LIKE ?";
-		$parameters = [$this->name, '%' . self::quote(ParkingSerializer::HEADER) . '%'];
+		$parameters = [$this->name, '%' . self::quote(SnoozingSerializer::HEADER) . '%'];
 		$tags = [];
 		try {
 			foreach ($this->connection->iterateKeyValue($sql, $parameters) as $id => $headers) {
 				$row = spl_object_id($this->connection) . " $this->table $id";
-				$tags[$row] = (string) (json_decode($headers, true)[ParkingSerializer::HEADER] ?? '');
+				$tags[$row] = (string) (json_decode($headers, true)[SnoozingSerializer::HEADER] ?? '');
 			}
 		} catch (TableNotFoundException) {
 			// A transport creates its table on first use.
@@ -101,15 +101,15 @@ final class DoctrineQueue
 	}
 
 	/**
-	 * @param array<string, string> $parked the parameters of IS_PARKED
+	 * @param array<string, string> $snoozed the parameters of IS_SNOOZED
 	 * @return array<mixed> ids
 	 */
-	private function candidates(array $parked, int $latest): array
+	private function candidates(array $snoozed, int $latest): array
 	{
 		try {
 			return $this->connection->createQueryBuilder()->select('id')->from($this->table)
-				->where('queue_name = :queue AND available_at <= :latest AND ' . self::IS_PARKED)
-				->setParameters($parked + ['queue' => $this->name, 'latest' => $this->format($latest)])
+				->where('queue_name = :queue AND available_at <= :latest AND ' . self::IS_SNOOZED)
+				->setParameters($snoozed + ['queue' => $this->name, 'latest' => $this->format($latest)])
 				->orderBy('available_at')->setMaxResults(self::CANDIDATES)->fetchFirstColumn();
 		} catch (TableNotFoundException) {
 			// A transport creates its table on first use.

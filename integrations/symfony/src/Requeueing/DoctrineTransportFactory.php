@@ -39,7 +39,7 @@ final class DoctrineTransportFactory implements TransportFactoryInterface
 	/** @param array<string, mixed> $options */
 	public function createTransport(#[\SensitiveParameter] string $dsn, array $options, SerializerInterface $serializer): TransportInterface
 	{
-		$serializer = $this->wake ? new ParkingSerializer($serializer) : $serializer;
+		$serializer = $this->wake ? new SnoozingSerializer($serializer) : $serializer;
 		$options += ['check_delayed_interval' => self::MILLISECONDS];
 		return $this->inner->createTransport($dsn, $options + $this->notifyTimeout($dsn, $options), $serializer);
 	}

@@ -100,7 +100,7 @@ final class Requeue
 		$delay = max(1, $delay);
 		$again = $counter->set($again, $count + 1)->with(new DelayStamp($delay));
 		if ($lock !== null) {
-			$again = $this->waker?->park($again, $lock, $transport, isPending: $isBehindMiddleware) ?? $again;
+			$again = $this->waker?->snooze($again, $lock, $transport, isPending: $isBehindMiddleware) ?? $again;
 		}
 		$sent = $this->sendCopy($envelope, $again, $transport);
 		if ($lock !== null && $isBehindMiddleware) {

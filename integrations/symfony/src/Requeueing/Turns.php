@@ -7,7 +7,7 @@ namespace RedisLock\Symfony\Requeueing;
 use Closure;
 use RedisLock\Common\Support\Capabilities;
 use RedisLock\Common\Support\Holder;
-use RedisLock\Common\Support\ParkedFlag;
+use RedisLock\Common\Support\SnoozedFlag;
 use RedisLock\FailureException;
 use RedisLock\LockProvider;
 use RedisLock\Symfony\Config\ClientFactory;
@@ -119,7 +119,7 @@ final class Turns
 	private static function findOtherContended(LockProvider $client, array $states, string $busy): ?string
 	{
 		// Waker only sets this flag for a doctrine:// transport. The next delivery needs it if it meets another lock.
-		$flag = new ParkedFlag($client, ParkingSerializer::tag($busy));
+		$flag = new SnoozedFlag($client, SnoozingSerializer::tag($busy));
 		if (!$flag->isSet()) {
 			$flag->setFor(self::CONTENDED_FOR);
 		}
@@ -129,7 +129,7 @@ final class Turns
 			// One holder releases all its locks together.
 			$isContended = $state['held']
 				? $holder === null || $holder != Holder::of($state)
-				: (new ParkedFlag($client, ParkingSerializer::tag("$name")))->isSet();
+				: (new SnoozedFlag($client, SnoozingSerializer::tag("$name")))->isSet();
 			if ($isContended) {
 				return "$name";
 			}

@@ -6,7 +6,7 @@ namespace RedisLock\Symfony\Requeueing;
 
 use Closure;
 use Psr\Log\LoggerInterface;
-use RedisLock\Common\Support\ParkedFlag;
+use RedisLock\Common\Support\SnoozedFlag;
 use RedisLock\Common\Support\Printable;
 use RedisLock\LockProvider;
 use RedisLock\Symfony\Locks\LockName;
@@ -16,7 +16,7 @@ use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 use Throwable;
 
 /**
- * Wakes a parked message when its lock is free. A parked message is an ordinary delayed message of a doctrine://
+ * Wakes a snoozed message when its lock is free. A snoozed message is an ordinary delayed message of a doctrine://
  * transport, and waking only ends its delay. So no failure here can lose, double or fail a message.
  *
  * The work waits for flush(), which runs after the worker has acknowledged its message, or at the end of a request or
@@ -36,7 +36,7 @@ final class Waker
 	private const MAX_FREE_REFUSALS = 10;
 
 	/** @var array<array-key, LockProvider> by lock: its client, because flush() may run after its tenant has ended */
-	private array $parked = [];
+	private array $snoozed = [];
 
 	/** @var list<array{string, string, mixed}> the lock, the transport and the ID of each pending message */
 	private array $pending = [];
@@ -61,12 +61,12 @@ final class Waker
 	}
 
 	/** @return Envelope what to send to the transport */
-	public function park(Envelope $envelope, string $lock, string $transport, bool $isPending): Envelope
+	public function snooze(Envelope $envelope, string $lock, string $transport, bool $isPending): Envelope
 	{
 		$this->attempt($lock, function () use (&$envelope, $lock, $transport, $isPending): void {
 			if (isset($this->queues[$transport]) && $this->queues[$transport]() !== null) {
-				$this->parked[$lock] = ($this->client)();
-				$envelope = $envelope->with(new ParkedStamp($lock, $isPending));
+				$this->snoozed[$lock] = ($this->client)();
+				$envelope = $envelope->with(new SnoozedStamp($lock, $isPending));
 			}
 		});
 		return $envelope;
@@ -76,7 +76,7 @@ final class Waker
 	public function notePending(Envelope $sent, string $lock, string $transport): void
 	{
 		$id = $sent->last(TransportMessageIdStamp::class)?->getId();
-		if ($id !== null && isset($this->parked[$lock], $this->queues[$transport])) {
+		if ($id !== null && isset($this->snoozed[$lock], $this->queues[$transport])) {
 			$this->pending[] = [$lock, $transport, $id];
 		}
 	}
@@ -98,21 +98,21 @@ final class Waker
 
 	public function flush(): void
 	{
-		if ($this->parked === [] && $this->released === []) {
+		if ($this->snoozed === [] && $this->released === []) {
 			return;
 		}
 		$pending = $this->pending;
-		$parked = $this->parked;
+		$snoozed = $this->snoozed;
 		$released = $this->released;
 		$this->pending = [];
-		$this->parked = [];
+		$this->snoozed = [];
 		$this->released = [];
 		foreach ($pending as [$lock, $transport, $id]) {
-			$tag = ParkingSerializer::tag($lock);
+			$tag = SnoozingSerializer::tag($lock);
 			$this->attempt($lock, fn () => $this->queues[$transport]()?->allowWaking($id, $tag));
 		}
-		foreach ($parked as $lock => $client) {
-			$this->attempt("$lock", fn () => $this->afterParking($client, "$lock"));
+		foreach ($snoozed as $lock => $client) {
+			$this->attempt("$lock", fn () => $this->afterSnoozing($client, "$lock"));
 		}
 		foreach ($released as $lock => [$client, $freeAt]) {
 			// If Redis has failed, each further lock could cost a timeout.
@@ -122,13 +122,13 @@ final class Waker
 		}
 	}
 
-	private function afterParking(LockProvider $client, string $lock): void
+	private function afterSnoozing(LockProvider $client, string $lock): void
 	{
 		self::flag($client, $lock)->setFor($this->longestDelay());
 		if (self::isHeld($client, $lock)) {
 			$this->freeRefusals = 0;
 		} elseif (++$this->freeRefusals <= self::MAX_FREE_REFUSALS) {
-			// The holder may have looked for parked messages before this one was there.
+			// The holder may have looked for snoozed messages before this one was there.
 			$this->wake($lock, time());
 		}
 	}
@@ -164,7 +164,7 @@ final class Waker
 	{
 		$latest = time() + $this->longestDelay();
 		foreach ($this->queues() as $queue) {
-			$this->attempt($lock, static fn () => $queue->wakeOne(ParkingSerializer::tag($lock), $due, $latest));
+			$this->attempt($lock, static fn () => $queue->wakeOne(SnoozingSerializer::tag($lock), $due, $latest));
 		}
 	}
 
@@ -174,9 +174,9 @@ final class Waker
 		return (int) ceil($this->maxDelay) + 2;
 	}
 
-	private static function flag(LockProvider $client, string $lock): ParkedFlag
+	private static function flag(LockProvider $client, string $lock): SnoozedFlag
 	{
-		return new ParkedFlag($client, ParkingSerializer::tag($lock));
+		return new SnoozedFlag($client, SnoozingSerializer::tag($lock));
 	}
 
 	private static function isHeld(LockProvider $client, string $lock): bool

@@ -472,8 +472,8 @@ $table = [
 			$shop->service(Client::class)->lock('a', 600.0, false)->acquire();
 			$shop->queue(new Work(), new LockStamp('a'));
 			$shop->consume();
-			$isParked = stripos($shop->column('SELECT headers FROM messenger_messages')[0], 'redislock') !== false;
-			return [$isParked, $shop->service(Audit::class)->findings()];
+			$isSnoozed = stripos($shop->column('SELECT headers FROM messenger_messages')[0], 'redislock') !== false;
+			return [$isSnoozed, $shop->service(Audit::class)->findings()];
 		}), [true, []]),
 		'another transport' => Row::applied(
 			['framework' => ['messenger' => ['transports' => ['far' => 'other://']]]],

@@ -39,7 +39,7 @@ final class WakeDeploymentTest extends WakeTestCase
 
 	private function assertWakes(Kernel $app): void
 	{
-		$this->park($app, ['A', 'B']);
+		$this->snooze($app, ['A', 'B']);
 		$app->send('holder');
 		$app->consume();
 		$this->assertEqualsCanonicalizing(['holder', 'A', 'B'], $app->probe->handled);

@@ -23,7 +23,7 @@ final class WakeFaultsTest extends WakeTestCase
 	public function testTwoWorkersThatWakeAtOnceWakeOneMessageEach(string $driver): void
 	{
 		[$first, $second] = [$this->start($driver), $this->another()];
-		$this->park($first, ['A', 'B', 'C']);
+		$this->snooze($first, ['A', 'B', 'C']);
 		$first->send('holder');
 		$first->send('holder');
 		$first->probe->before[self::WAKE] = static fn () => $second->consume(limit: 1);
@@ -73,7 +73,7 @@ final class WakeFaultsTest extends WakeTestCase
 	public function testAKillLosesAndRepeatsNothing(string $driver, bool $requeues, array $statements): void
 	{
 		$app = $this->start($driver);
-		$this->park($app, ['A', 'B']);
+		$this->snooze($app, ['A', 'B']);
 		$app->send('C');
 		$child = Child::fork(function (callable $listen, callable $say) use ($requeues, $statements): void {
 			$worker = $this->another();
@@ -103,7 +103,7 @@ final class WakeFaultsTest extends WakeTestCase
 	public function testAFailedStatementIsOnlyLogged(string $statement): void
 	{
 		$app = $this->start();
-		$this->park($app, ['A']);
+		$this->snooze($app, ['A']);
 		$app->send('holder');
 		$app->probe->before[$statement] = static fn () => $app->db->fetchOne('SELECT 1 / 0');
 		$this->assertSame(1, $app->consume());

@@ -9,7 +9,7 @@ use PHPUnit\Framework\Attributes\Group;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Symfony\DependencyInjection\MiddlewarePass;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Requeueing\ParkingSerializer;
+use RedisLock\Symfony\Requeueing\SnoozingSerializer;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
 use Symfony\Component\Messenger\Stamp\DelayStamp;
@@ -25,8 +25,8 @@ final class WakeMiddlewareTest extends WakeTestCase
 	public function testAMessageIsNotWokenBeforeItsMiddlewareHasEnded(string $driver, bool $namesTheLock): void
 	{
 		$other = $this->start($driver);
-		// This message sets the flag, without which a release would not look for parked messages.
-		$this->park($other, ['earlier']);
+		// This message sets the flag, without which a release would not look for snoozed messages.
+		$this->snooze($other, ['earlier']);
 		$this->endDelays();
 		$other->consume();
 
@@ -54,8 +54,8 @@ final class WakeMiddlewareTest extends WakeTestCase
 	{
 		$this->start($driver);
 		$app = $this->another(middleware: ['hook', MiddlewarePass::MIDDLEWARE]);
-		$lock = $this->hold($name = ParkingSerializer::PENDING);
-		$texts = [$tag = ParkingSerializer::tag($name), "\"$tag\"", "\"$name\""];
+		$lock = $this->hold($name = SnoozingSerializer::PENDING);
+		$texts = [$tag = SnoozingSerializer::tag($name), "\"$tag\"", "\"$name\""];
 		$stamps = array_map(static fn (string $text) => new BusNameStamp($text), $texts);
 		$app->send('A', 'json', new LockStamp($name), ...$stamps);
 		$this->assertSame(1, $app->consume('json'));
@@ -71,7 +71,7 @@ final class WakeMiddlewareTest extends WakeTestCase
 	{
 		$this->start();
 		$app = $this->another(middleware: ['hook']);
-		$this->park($app, ['A']);
+		$this->snooze($app, ['A']);
 		$this->assertSame([], preg_grep('/REPLACE/', $app->probe->statements));
 		$app->send('holder');
 		$this->assertSame(2, $app->consume());

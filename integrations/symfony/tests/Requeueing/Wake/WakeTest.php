@@ -11,7 +11,7 @@ use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock;
 use RedisLock\Client;
 use RedisLock\Symfony\Messenger\LockStamp;
-use RedisLock\Symfony\Requeueing\ParkedStamp;
+use RedisLock\Symfony\Requeueing\SnoozedStamp;
 use RedisLock\Symfony\Tests\Fence\Shop;
 use RedisLock\Symfony\Tests\Support\Eventually;
 use RedisLock\Symfony\Tests\Support\Redis;
@@ -42,8 +42,8 @@ final class WakeTest extends WakeTestCase
 	public function testEachReleaseWakesOneMessageOfItsLock(string $driver, string $queue): void
 	{
 		$app = $this->start($driver);
-		$this->park($app, ['another lock'], $queue, 'ab');
-		$this->park($app, ['A', 'B', 'C'], $queue);
+		$this->snooze($app, ['another lock'], $queue, 'ab');
+		$this->snooze($app, ['A', 'B', 'C'], $queue);
 		$app->send('holder', $queue);
 		$app->consume($queue, 1);
 		$this->assertSame(1, $app->service("messenger.transport.$queue")->getMessageCount());
@@ -57,10 +57,10 @@ final class WakeTest extends WakeTestCase
 	{
 		$app = $this->start($driver);
 		$app->probe->during = array_fill_keys(['due', 'woken'], static fn () => throw new RuntimeException('Retry'));
-		$this->park($app, ['due'], $queue);
+		$this->snooze($app, ['due'], $queue);
 		$this->endDelays();
 		$app->consume($queue);
-		$this->park($app, ['woken'], $queue);
+		$this->snooze($app, ['woken'], $queue);
 		$app->send('scheduled', $queue, new LockStamp('a'), new DelayStamp(500_000));
 		$app->send('holder', $queue);
 		$this->assertSame(2, $app->consume($queue));
@@ -86,7 +86,7 @@ final class WakeTest extends WakeTestCase
 	public function testEachKindOfHolderWakesFromAnotherTransport(LockStamp $stamp, ?callable $handler = null): void
 	{
 		$app = $this->start();
-		$this->park($app, ['A'], 'php', $stamp->name);
+		$this->snooze($app, ['A'], 'php', $stamp->name);
 		$holder = $this->another();
 		if ($handler !== null) {
 			$holder->probe->during['holder'] = static fn () => $handler($app->service(Client::class));
@@ -100,7 +100,7 @@ final class WakeTest extends WakeTestCase
 	public function testALockThatIsKeptForARetryWakesNothing(): void
 	{
 		$app = $this->start();
-		$this->park($app, ['A']);
+		$this->snooze($app, ['A']);
 		$app->probe->during['holder'] = static fn () => throw new RuntimeException('Retry');
 		$app->send('holder', 'php', new LockStamp('a', keepForRetry: true));
 		$this->assertSame(1, $app->consume());
@@ -110,7 +110,7 @@ final class WakeTest extends WakeTestCase
 	public function testAMinimumHoldWakesAMessageForItsEnd(): void
 	{
 		$app = $this->start();
-		$this->park($app, ['A']);
+		$this->snooze($app, ['A']);
 		$app->send('holder', 'php', new LockStamp('a', minHold: 300.0));
 		$began = time();
 		$this->assertSame(1, $app->consume());
@@ -121,7 +121,7 @@ final class WakeTest extends WakeTestCase
 	public function testASynchronousMessageWakesAtTheEndOfItsRequestOrCommand(): void
 	{
 		$app = $this->start();
-		$this->park($app, ['A', 'B', 'C']);
+		$this->snooze($app, ['A', 'B', 'C']);
 		$ready = $app->service('messenger.transport.php')->getMessageCount(...);
 		$sender = $this->another();
 		$sender->db->transactional(function () use ($sender): void {
@@ -142,7 +142,7 @@ final class WakeTest extends WakeTestCase
 	public function testAListeningWorkerIsNotified(): void
 	{
 		$app = $this->start();
-		$this->park($app, ['A'], 'listening');
+		$this->snooze($app, ['A'], 'listening');
 		$this->assertSame(0, $app->consume('listening'));
 		$this->assertContains('LISTEN "tasks"', $app->probe->statements);
 		$holder = $this->another();
@@ -172,7 +172,7 @@ final class WakeTest extends WakeTestCase
 	public function testAMessageThatIsWokenInVainComesNoCloserToTheLimit(): void
 	{
 		$app = $this->start();
-		$this->park($app, ['A']);
+		$this->snooze($app, ['A']);
 		for ($round = 0; $round < 3; $round++) {
 			$app->send('holder');
 			$app->consume(limit: 1);
@@ -208,7 +208,7 @@ final class WakeTest extends WakeTestCase
 	public function testAnUncontendedMessageCostsNoStatementBesideManyDelayedOnes(string $driver): void
 	{
 		$app = $this->start($driver);
-		$this->park($app, ['another lock'], 'php', 'b');
+		$this->snooze($app, ['another lock'], 'php', 'b');
 		$numbers = static fn (int $count): string =>
 			'(SELECT 1 AS n' . str_repeat(' UNION ALL SELECT 1', $count - 1) . ')';
 		$app->db->executeStatement("INSERT INTO tasks (body, headers, queue_name, created_at, available_at)
@@ -230,8 +230,8 @@ final class WakeTest extends WakeTestCase
 	public function testWorkersWithAndWithoutWakeShareAQueue(string $queue): void
 	{
 		[$with, $without] = [$this->start(), $this->another(['wake' => false])];
-		$this->park($without, ['plain'], $queue);
-		$this->park($with, ['parked', 'parked'], $queue);
+		$this->snooze($without, ['plain'], $queue);
+		$this->snooze($with, ['parked', 'parked'], $queue);
 		$rows = json_encode($with->db->fetchAllNumeric('SELECT body, headers FROM tasks'));
 		$this->assertStringContainsString('ErrorDetailsStamp', $rows);
 		$this->assertDoesNotMatchRegularExpression('/Symfony\W+Requeueing/', $rows, 'earlier releases lack these');
@@ -248,8 +248,8 @@ final class WakeTest extends WakeTestCase
 	public function testAnotherKindOfTransportGetsAPlainRequeue(): void
 	{
 		$app = $this->start();
-		$this->park($app, ['A'], 'memory');
-		$this->assertNull($app->service('messenger.transport.memory')->getSent()[1]->last(ParkedStamp::class));
+		$this->snooze($app, ['A'], 'memory');
+		$this->assertNull($app->service('messenger.transport.memory')->getSent()[1]->last(SnoozedStamp::class));
 		$this->assertSame([], Redis::shared()->predis()->keys('*parked*'));
 	}
 
@@ -260,10 +260,10 @@ final class WakeTest extends WakeTestCase
 		$redis = Redis::shared()->predis();
 		$losses = static fn (): array => [RedisLock::stats()['lost'], RedisLock::stats()['released_late']];
 		$before = $losses();
-		$this->park($app, ['A']);
+		$this->snooze($app, ['A']);
 		[$flag] = $redis->keys('redislock:redislock:parked:*');
 		$redis->expire($flag, 100);
-		$this->park($app, ['B']);
+		$this->snooze($app, ['B']);
 		$this->assertGreaterThan(500, $redis->ttl($flag));
 		$this->assertSame($before, $losses());
 	}

@@ -75,8 +75,8 @@ abstract class WakeTestCase extends TestCase
 		return $lock;
 	}
 
-	/** @param list<string> $labels these messages are parked afterwards, and their lock is free */
-	protected function park(Kernel $app, array $labels, string $transport = 'php', string $name = 'a'): void
+	/** @param list<string> $labels these messages are snoozed afterwards, and their lock is free */
+	protected function snooze(Kernel $app, array $labels, string $transport = 'php', string $name = 'a'): void
 	{
 		$lock = $this->hold($name);
 		foreach ($labels as $label) {

@@ -9,7 +9,7 @@ use Illuminate\Queue\Events\JobAttempted;
 use Illuminate\Support\Carbon;
 use RedisLock\Client;
 use RedisLock\Common\Support\Holder;
-use RedisLock\Common\Support\ParkedFlag;
+use RedisLock\Common\Support\SnoozedFlag;
 use RedisLock\Laravel\Cache\Store;
 use RedisLock\Laravel\Queue\Caller;
 use RedisLock\Laravel\Queue\JobLabel;
@@ -20,7 +20,7 @@ use RedisLock\Laravel\Queue\JobRun;
  *
  * @internal
  */
-final class Parking
+final class Snoozing
 {
 	/** Seconds. Waiting for a short holder is cheaper than a second delivery. */
 	private const MOMENT = 0.02;
@@ -34,7 +34,7 @@ final class Parking
 	/** The name of a helper lock, which ensures that only one worker per queue waits. */
 	private readonly string $waiterName;
 
-	public readonly ParkedJobs $jobs;
+	public readonly SnoozedJobs $jobs;
 
 	/** Call it before the job runs, because the job may switch the store to another tenant. */
 	public function __construct(
@@ -46,16 +46,16 @@ final class Parking
 	) {
 		$this->history = WaitHistory::ofWorker();
 		$this->client = $client = $store->client();
-		$this->tag = ParkedCount::tag($store, $name);
+		$this->tag = SnoozedCount::tag($store, $name);
 		$this->waiterName = "redislock:waiter:$this->tag:{$contention->job->getQueue()}";
-		$flag = new ParkedFlag($store->locate($this->tag, fences: false)[0], $this->tag);
+		$flag = new SnoozedFlag($store->locate($this->tag, fences: false)[0], $this->tag);
 		$isFree = static fn (): bool => !$client->inspect($name)['held'];
-		$this->jobs = new ParkedJobs($contention->job, $this->tag, $longestDelay, $flag, $isFree);
+		$this->jobs = new SnoozedJobs($contention->job, $this->tag, $longestDelay, $flag, $isFree);
 	}
 
 	/**
 	 * @param Closure(float): ?int $acquire waits that many seconds for the lock
-	 * @param float $fullWait what the job waits where parking could harm it
+	 * @param float $fullWait what the job waits where snoozing could harm it
 	 * @param float|null $turnWait for a list that takes its locks in order: how long it may wait in line, whoever holds
 	 *        the lock
 	 * @return int|null the fence
@@ -65,7 +65,7 @@ final class Parking
 		$now = Carbon::now()->getTimestamp();
 		$deadline = min($this->contention->end(), $this->contention->job->retryUntil() ?: PHP_INT_MAX);
 		if ($deadline - $now <= $this->longestDelay || !$this->caller->isRepeatable) {
-			// A parked job might return too late, or be counted twice by a rate limiter.
+			// A snoozed job might return too late, or be counted twice by a rate limiter.
 			$fence = $acquire($fullWait)
 				?? ($turnWait > $fullWait ? $this->waitInLine($acquire, $fullWait, $turnWait) : null);
 		} elseif ($this->history->hasRecentTimeout() && $this->isHeldLongerThan($turnWait ?? $fullWait)) {
@@ -86,14 +86,14 @@ final class Parking
 		$this->history->endPause($this->waiterName);
 	}
 
-	/** @return array<string, string|list<string>> what the job's payload must contain when it is parked */
+	/** @return array<string, string|list<string>> what the job's payload must contain when it is snoozed */
 	public function payloadFields(): array
 	{
 		return $this->jobs->fields($this->mayBePostponed());
 	}
 
 	/** Call it when the job is back on its queue, with a delay of that many seconds. */
-	public function parked(int $delay): void
+	public function snoozed(int $delay): void
 	{
 		if (JobRun::canWaitFor(JobAttempted::class, $this->contention->job)) {
 			// Let nobody wake the job yet, because the next worker would meet what this one still holds for it.
@@ -101,8 +101,8 @@ final class Parking
 		} else {
 			$this->jobs->add();
 		}
-		$wasParkedBefore = $this->contention->refunds > 0;
-		if ($wasParkedBefore && $this->mayBePostponed()) {
+		$wasSnoozedBefore = $this->contention->refunds > 0;
+		if ($wasSnoozedBefore && $this->mayBePostponed()) {
 			$waited = $this->contention->secondsWaited();
 			JobRun::after($this->contention->job, fn () => $this->jobs->postponeOthers($delay, $waited));
 		}
@@ -118,7 +118,7 @@ final class Parking
 
 	/**
 	 * One worker for each lock and queue waits if the holder will not wake the job. It also waits for an overdue job,
-	 * because other waiters could keep the lock from parked jobs for ever. Nobody waits for a holder that has outlasted
+	 * because other waiters could keep the lock from snoozed jobs for ever. Nobody waits for a holder that has outlasted
 	 * such a wait already.
 	 *
 	 * @param Closure(float): ?int $acquire

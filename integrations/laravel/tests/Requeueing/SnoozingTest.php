@@ -24,10 +24,10 @@ use Illuminate\Support\Facades\Schema;
 use PHPUnit\Framework\Attributes\DataProvider;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock;
-use RedisLock\Common\Support\ParkedFlag;
+use RedisLock\Common\Support\SnoozedFlag;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Queue\JobsTable;
-use RedisLock\Laravel\Requeueing\ParkedJobs;
+use RedisLock\Laravel\Requeueing\SnoozedJobs;
 use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
 use RedisLock\Tests\Support\HostileTexts;
@@ -36,7 +36,7 @@ use WeakReference;
 require_once __DIR__ . '/../../../../tests/php/include/cluster.inc';
 
 /** Under Fenced::writes(), a contended job waits in its queue, and the release of the lock wakes it. */
-final class ParkingTest extends ContendedQueueTestCase
+final class SnoozingTest extends ContendedQueueTestCase
 {
 	protected const USES_MYSQL = true;
 
@@ -88,7 +88,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	#[TestWith(['redis', 'phpredis', 'quorum'])]
 	#[TestWith(['database', 'phpredis', 'one server'])]
 	#[TestWith(['database', 'phpredis', 'quorum'])]
-	public function testParkedJobsReturnInOrderBeforeTheBacklog($queue, $client, $deployment): void
+	public function testSnoozedJobsReturnInOrderBeforeTheBacklog($queue, $client, $deployment): void
 	{
 		$this->useClient($client);
 		$this->useQueue($queue);
@@ -120,7 +120,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	}
 
 	#[DataProvider('queues')]
-	public function testTheHolderEndsJustBeforeTheJobIsParked($queue): void
+	public function testTheHolderEndsJustBeforeTheJobIsSnoozed($queue): void
 	{
 		$this->useQueue($queue);
 		$lock = $this->hold();
@@ -171,7 +171,7 @@ final class ParkingTest extends ContendedQueueTestCase
 			$this->assertNothingLeft();
 		} while ($status !== 0);
 		$this->assertSame($isRequest, $hasWaited);
-		// A row whose lock is still held is parked with one UPDATE, and no search follows.
+		// A row whose lock is still held is snoozed with one UPDATE, and no search follows.
 		$this->assertGreaterThan($queue === 'database' && $event === 'JobProcessing' ? 2 : 3, $steps);
 	}
 
@@ -179,7 +179,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	public function testAClearedJobIsNotWoken($queue): void
 	{
 		$this->useQueue($queue);
-		$this->park(self::job('cleared'));
+		$this->snooze(self::job('cleared'));
 		Artisan::call('queue:clear', ['--force' => true]);
 		foreach ($this->redis(2)->keys("*$this->id*parked*") as $key) {
 			$this->assertContains($this->redis(2)->ttl($key), range(1, 601));
@@ -194,12 +194,12 @@ final class ParkingTest extends ContendedQueueTestCase
 	public function testAReleaseWakesOnlyJobsOfItsLockTenantAndQueue($queue): void
 	{
 		$this->useQueue($queue);
-		$this->park(self::job('other queue')->onQueue("$this->id-low"));
-		$this->park(self::job('other lock', lock: 'b'), 'b');
+		$this->snooze(self::job('other queue')->onQueue("$this->id-low"));
+		$this->snooze(self::job('other lock', lock: 'b'), 'b');
 		$this->store()->setPrefix("$this->id:tenant:");
-		$this->park(self::job('other tenant'));
+		$this->snooze(self::job('other tenant'));
 		$this->store()->setPrefix("$this->id:");
-		$this->park(self::job('woken'));
+		$this->snooze(self::job('woken'));
 		dispatch(self::job('holder'));
 		$this->runJobs(5, "$this->id,$this->id-low");
 		$this->assertSame(['holder', 'woken'], $this->jobsThatSaid());
@@ -217,10 +217,10 @@ final class ParkingTest extends ContendedQueueTestCase
 	}
 
 	#[DataProvider('queues')]
-	public function testAReleaseDoesNotEndTheOwnDelayOfAJobThatWasParked($queue): void
+	public function testAReleaseDoesNotEndTheOwnDelayOfAJobThatWasSnoozed($queue): void
 	{
 		$this->useQueue($queue);
-		$this->park(tap(self::job('1', [['release 500']]), fn ($job) => $job->tries = 5));
+		$this->snooze(tap(self::job('1', [['release 500']]), fn ($job) => $job->tries = 5));
 		array_map(fn () => dispatch(self::job('holder')), [1, 2]);
 		$this->runJobs(5);
 		$this->assertSame(['holder', '1', 'holder'], $this->jobsThatSaid());
@@ -253,7 +253,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	{
 		$this->useQueue($queue);
 		$locks = array_map(fn ($name) => Fenced::writes($name)->releaseAfter(600, 600), ['b', 'a']);
-		$this->park((new PlainJob('both'))->through($locks));
+		$this->snooze((new PlainJob('both'))->through($locks));
 		$this->assertFree('b');
 		dispatch(self::job('holder'));
 		$this->runJobs(2);
@@ -266,7 +266,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	{
 		$this->useQueue($queue);
 		Queue::createPayloadUsing(fn () => ['maxExceptions' => 2]);
-		$this->park(tap(self::job('1', [['throw x']]), fn ($job) => $job->tries = 3));
+		$this->snooze(tap(self::job('1', [['throw x']]), fn ($job) => $job->tries = 3));
 		$this->travel(600)->seconds();
 		Artisan::call('queue:work', ['--stop-when-empty' => true, '--sleep' => 0, '--memory' => 1024]);
 		$this->assertHeard('begun', '1', 1);
@@ -323,7 +323,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	#[TestWith([false], 'new Fenced()')]
 	public function testOtherSettingsUseNoTriesEither($isWrites): void
 	{
-		$this->park((new PlainJob('1'))->through([$isWrites ? Fenced::writes('a')->waitFor(0) : new Fenced('a')]));
+		$this->snooze((new PlainJob('1'))->through([$isWrites ? Fenced::writes('a')->waitFor(0) : new Fenced('a')]));
 		$this->travel(1)->seconds();
 		Artisan::call('queue:work', ['--once' => true]);
 		$this->assertHeard('begun', '1', 1);
@@ -335,7 +335,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	{
 		$this->useQueue($queue);
 		Queue::createPayloadUsing(fn () => ['retryUntil' => time() + 1000]);
-		$this->park(self::job('late'));
+		$this->snooze(self::job('late'));
 		$this->travel(1100)->seconds();
 		Artisan::call('queue:work', ['--once' => true]);
 		$this->assertSame([[], 1], [$this->jobsThatSaid(), DB::table('failed_jobs')->count()]);
@@ -343,19 +343,19 @@ final class ParkingTest extends ContendedQueueTestCase
 
 	public function testOnlyTheFirstJobOfABurstWaitsAMoment(): void
 	{
-		$this->assertSame(1, $this->waitsOf(fn () => array_map(fn ($id) => $this->park(self::job($id)), ['1', '2'])));
+		$this->assertSame(1, $this->waitsOf(fn () => array_map(fn ($id) => $this->snooze(self::job($id)), ['1', '2'])));
 		dispatch(self::job('holder'));
 		$this->runJobs(3);
-		$this->assertSame(1, $this->waitsOf(fn () => $this->park(self::job('3'))));
-		$this->assertSame(1, $this->waitsOf(fn () => $this->park(self::job('4', lock: 'b'), 'b')), 'another lock');
+		$this->assertSame(1, $this->waitsOf(fn () => $this->snooze(self::job('3'))));
+		$this->assertSame(1, $this->waitsOf(fn () => $this->snooze(self::job('4', lock: 'b'), 'b')), 'another lock');
 	}
 
-	public function testAParkedJobKeepsItsRowOnEachDatabase(): void
+	public function testASnoozedJobKeepsItsRowOnEachDatabase(): void
 	{
 		$this->useQueue('database');
 		foreach (['mysql', 'pgsql', 'sqlite'] as $connection) {
 			$this->useJobsTableOn($connection);
-			array_map(fn ($id) => $this->park(self::job($id)), ['1', '2']);
+			array_map(fn ($id) => $this->snooze(self::job($id)), ['1', '2']);
 			$this->assertSame([1, 2], DB::connection($connection)->table($this->id)->orderBy('id')->pluck('id')->all());
 			// They are also woken if Redis has lost their flag.
 			$this->assertSame(1, $this->redis()->del($this->redis()->keys($this->key('redislock:parked:*'))));
@@ -425,13 +425,13 @@ final class ParkingTest extends ContendedQueueTestCase
 		if ($case === 'is parked for the first time') {
 			dispatch($job->delay(600));
 		} else {
-			$this->park($job);
+			$this->snooze($job);
 		}
 		if ($case === 'has had its lock') {
 			$payload = json_decode(DB::table('jobs')->sole()->payload, true) + ['redislock_had_lock' => true];
 			DB::table('jobs')->update(['payload' => json_encode($payload)]);
 		}
-		// It must not be due before the others are parked.
+		// It must not be due before the others are snoozed.
 		DB::table('jobs')->update(['available_at' => now()->timestamp + 600]);
 		$this->holdBeyondTheDelayOf(str_split('abcdefgh'));
 		$this->skipFullWaits($this->id);
@@ -454,10 +454,10 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->assertSame([8], DB::table('jobs')->where('available_at', '<=', now()->timestamp)->pluck('id')->all());
 	}
 
-	public function testALaggingReadReplicaDoesNotHideAParkedJob(): void
+	public function testALaggingReadReplicaDoesNotHideASnoozedJob(): void
 	{
 		$this->useQueue('database');
-		$this->park(self::job('1'));
+		$this->snooze(self::job('1'));
 		dispatch(self::job('holder'));
 		DB::setReadPdo(fn () => $this->fail('it reads from the replica'));
 		$this->runJobs(2);
@@ -567,7 +567,7 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->assertSame([1], $job->delays);
 	}
 
-	public function testAJobThatRunsWithoutAWorkerIsParkedToo(): void
+	public function testAJobThatRunsWithoutAWorkerIsSnoozedToo(): void
 	{
 		$this->useQueue('database');
 		$this->hold();
@@ -580,29 +580,29 @@ final class ParkingTest extends ContendedQueueTestCase
 	{
 		$this->useQueue('database');
 		Queue::before(fn () => DB::table('jobs')->increment('reserved_at', 90));
-		$this->park(self::job('1'));
+		$this->snooze(self::job('1'));
 		$this->assertNotNull(DB::table('jobs')->sole()->reserved_at);
 	}
 
-	public function testTheTextOfOtherJobsDoesNotHideAParkedJob(): void
+	public function testTheTextOfOtherJobsDoesNotHideASnoozedJob(): void
 	{
 		$this->useQueue('database');
 		$text = hash('xxh128', $this->key('a')) . ':1';
 		array_map(fn () => dispatch(new PlainJob($text, [[]]))->delay(500), range(1, 20));
-		$this->park(self::job('woken'));
+		$this->snooze(self::job('woken'));
 		dispatch(self::job('holder'));
 		$this->runJobs(2);
 		$this->assertSame(['holder', 'woken'], $this->jobsThatSaid());
 	}
 
 	#[DataProvider('queues')]
-	public function testAHostileTextInAJobOrItsLockNameDoesNotAffectParking(string $queue): void
+	public function testAHostileTextInAJobOrItsLockNameDoesNotAffectSnoozing(string $queue): void
 	{
 		$this->useQueue($queue);
 		// Laravel refuses invalid UTF-8 at the dispatch, and LongNamesTest has the names that a lock refuses.
 		$isAllowed = static fn (string $text): bool => mb_check_encoding($text) && !str_contains($text, '}:redislock:');
 		foreach (array_filter(HostileTexts::upTo(1000), $isAllowed) as $name => $text) {
-			$this->park(self::job($text, lock: "a:$text"), "a:$text");
+			$this->snooze(self::job($text, lock: "a:$text"), "a:$text");
 			dispatch(self::job('next', lock: "a:$text"));
 			$this->runJobs(2);
 			$this->assertSame(['next', $text], $this->jobsThatSaid(), "$name, in a parked job");
@@ -610,7 +610,7 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->assertNothingLeft();
 	}
 
-	public function testARowThatVersion14HasParkedIsWoken(): void
+	public function testARowThatVersion14HasSnoozedIsWoken(): void
 	{
 		$this->useQueue('database');
 		dispatch(self::job('1')->delay(600));
@@ -628,7 +628,7 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->useQueue($queue);
 		$job = self::job('both');
 		$job->middleware[] = (new Fenced('b'))->releaseAfter(600, 600)->requeueFor(9000);
-		$this->park($job);
+		$this->snooze($job);
 		$this->hold('b');
 		$this->travel(600)->seconds();
 		$this->runJobs(3);
@@ -639,12 +639,12 @@ final class ParkingTest extends ContendedQueueTestCase
 	public function testTwoWorkersWakeAtOnce($queue): void
 	{
 		$this->useQueue($queue);
-		$this->park(self::job('1'));
+		$this->snooze(self::job('1'));
 		dispatch(new PlainJob('waker'));
 		$tag = hash('xxh128', $this->key('a'));
 		$waker = tap(Queue::pop())->delete();
-		$flag = new ParkedFlag(Cache::client(), $tag);
-		$wake = fn ($isFree) => ParkedJobs::wakeOneOfEach([new ParkedJobs($waker, $tag, 600, $flag, $isFree)], false);
+		$flag = new SnoozedFlag(Cache::client(), $tag);
+		$wake = fn ($isFree) => SnoozedJobs::wakeOneOfEach([new SnoozedJobs($waker, $tag, 600, $flag, $isFree)], false);
 		$wake(function () use ($wake) {
 			$wake(fn () => true);
 			return true;
@@ -656,7 +656,7 @@ final class ParkingTest extends ContendedQueueTestCase
 
 	public function testAWakeUpNotifiesAWorkerThatBlocks(): void
 	{
-		$this->park(self::job('1'));
+		$this->snooze(self::job('1'));
 		dispatch(self::job('holder'));
 		$this->runJobs();
 		$this->assertCount(1, $this->redis(2)->keys("*$this->id:notify"));
@@ -664,7 +664,7 @@ final class ParkingTest extends ContendedQueueTestCase
 
 	public function testAnOverdueJobWaitsAmongOtherCallers(): void
 	{
-		$this->park(self::job('overdue'));
+		$this->snooze(self::job('overdue'));
 		$this->travel(600)->seconds();
 		$this->assertTrue($this->waitsFor($this->hold()));
 		$this->assertSame(['overdue'], $this->jobsThatSaid());
@@ -673,7 +673,7 @@ final class ParkingTest extends ContendedQueueTestCase
 
 	public function testOverdueJobsDoNotKeepWaitingForALongHolder(): void
 	{
-		array_map(fn ($id) => $this->park(self::job($id)), ['1', '2', '3']);
+		array_map(fn ($id) => $this->snooze(self::job($id)), ['1', '2', '3']);
 		$this->travel(600)->seconds();
 		($lock = Cache::client()->lock('a', 600, label: 'Export'))->acquire();
 		$since = Cache::client()->inspect('a', details: true)['details']['since'];
@@ -711,7 +711,7 @@ final class ParkingTest extends ContendedQueueTestCase
 		$this->assertNothingLeft();
 	}
 
-	/** With the label of a job of that queue, so that others are parked at once. Its release wakes nobody. */
+	/** With the label of a job of that queue, so that others are snoozed at once. Its release wakes nobody. */
 	private function hold($name = 'a', $seconds = 600, $queue = null): RedisLock
 	{
 		$label = 'Holder [wakes ' . hash('xxh32', "$this->queue " . ($queue ?? $this->id)) . ']';
@@ -735,7 +735,7 @@ final class ParkingTest extends ContendedQueueTestCase
 	}
 
 	/** Runs the job while its lock is held. */
-	private function park($job, $name = 'a'): void
+	private function snooze($job, $name = 'a'): void
 	{
 		$before = $this->refusals();
 		$lock = $this->hold($name, queue: $job->queue);

@@ -8,18 +8,18 @@ use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
 
 /**
- * Names the lock of a parked message in a header. A header is used instead of a stamp because SQL can match it whatever
+ * Names the lock of a snoozed message in a header. A header is used instead of a stamp because SQL can match it whatever
  * the body's format, workers without this class ignore it, and a retry does not inherit it. The application's
  * serializer sees none of this.
  *
  * @internal
  */
-final class ParkingSerializer implements SerializerInterface
+final class SnoozingSerializer implements SerializerInterface
 {
 	/** Replaces the tag when the message is woken. */
 	public const WOKEN = 'woken';
 
-	/** Stands in for the tag until the worker that has parked the message has finished with it. */
+	/** Stands in for the tag until the worker that has snoozed the message has finished with it. */
 	public const PENDING = 'redislock-pending';
 
 	public const HEADER = 'X-Redislock-Parked';
@@ -37,13 +37,13 @@ final class ParkingSerializer implements SerializerInterface
 	/** @return array{body: string, headers?: array<string, string>} */
 	public function encode(Envelope $envelope): array
 	{
-		$parked = $envelope->last(ParkedStamp::class);
-		if ($parked === null && $envelope->last(WokenStamp::class) === null) {
+		$snoozed = $envelope->last(SnoozedStamp::class);
+		if ($snoozed === null && $envelope->last(WokenStamp::class) === null) {
 			return $this->inner->encode($envelope);
 		}
-		$encoded = $this->inner->encode($envelope->withoutAll(ParkedStamp::class)->withoutAll(WokenStamp::class));
-		if ($parked !== null) {
-			$encoded['headers'][self::HEADER] = $parked->isPending ? self::PENDING : self::tag($parked->lock);
+		$encoded = $this->inner->encode($envelope->withoutAll(SnoozedStamp::class)->withoutAll(WokenStamp::class));
+		if ($snoozed !== null) {
+			$encoded['headers'][self::HEADER] = $snoozed->isPending ? self::PENDING : self::tag($snoozed->lock);
 		}
 		return $encoded;
 	}

@@ -18,7 +18,7 @@ use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 use RedisLock\Laravel\Tests\Support\WaitObserver;
 
 /** A job with a list of locks waits in its queue as a job with one lock does. */
-final class ParkedListTest extends ContendedQueueTestCase
+final class SnoozedListTest extends ContendedQueueTestCase
 {
 	#[TestWith(['redis', 'a', false])]
 	#[TestWith(['redis', 'c', true])]

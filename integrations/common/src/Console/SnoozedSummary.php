@@ -8,12 +8,12 @@ use Closure;
 use RedisLock\Common\Support\Printable;
 
 /**
- * Adds the parked jobs or messages to the output of `ls` and `inspect`. The CLI cannot count them, because they wait in
+ * Adds the snoozed jobs or messages to the output of `ls` and `inspect`. The CLI cannot count them, because they wait in
  * the framework's queues.
  *
  * @internal
  */
-final class ParkedSummary
+final class SnoozedSummary
 {
 	/** With these options, the output is for a program, or is not about the application's locks. */
 	private const OTHER_PURPOSE = '/^(-[^-]*[hjps]|--(help|json|prefix|servers|test))/';
@@ -60,7 +60,7 @@ final class ParkedSummary
 	public function lines(ToolProcess $tool, array $words, #[\SensitiveParameter] array $environment): array
 	{
 		$lines = [];
-		// The CLI would leave out a lock for which only parked work waits.
+		// The CLI would leave out a lock for which only snoozed work waits.
 		$words = array_values(array_diff($words, ['--waiting']));
 		foreach ($this->counts === [] ? [] : $tool->records($words, $environment) as $lock) {
 			$name = isset($lock['name_base64']) ? base64_decode($lock['name_base64']) : $lock['name'] ?? '';

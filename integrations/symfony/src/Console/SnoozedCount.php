@@ -6,34 +6,34 @@ namespace RedisLock\Symfony\Console;
 
 use Closure;
 use Exception;
-use RedisLock\Common\Console\ParkedSummary;
+use RedisLock\Common\Console\SnoozedSummary;
 use RedisLock\Symfony\Requeueing\DoctrineQueue;
-use RedisLock\Symfony\Requeueing\ParkingSerializer;
+use RedisLock\Symfony\Requeueing\SnoozingSerializer;
 
 /**
- * Counts the parked messages of all doctrine:// transports.
+ * Counts the snoozed messages of all doctrine:// transports.
  *
  * @internal
  */
-final class ParkedCount
+final class SnoozedCount
 {
 	/** @param array<string, Closure(): ?DoctrineQueue> $queues by transport */
 	public function __construct(private readonly array $queues)
 	{
 	}
 
-	public function summary(): ParkedSummary
+	public function summary(): SnoozedSummary
 	{
 		$tags = [];
 		$problems = [];
 		foreach ($this->queues as $transport => $queue) {
 			try {
-				$tags += $queue()?->parkedTags() ?? [];
+				$tags += $queue()?->snoozedTags() ?? [];
 			} catch (Exception $problem) {
 				$problems[$transport] = $problem->getMessage();
 			}
 		}
 		$subject = 'Parked messages on doctrine:// transports';
-		return new ParkedSummary($subject, array_count_values($tags), ParkingSerializer::tag(...), $problems);
+		return new SnoozedSummary($subject, array_count_values($tags), SnoozingSerializer::tag(...), $problems);
 	}
 }

@@ -11,7 +11,7 @@ use Symfony\Component\Messenger\Stamp\NonSendableStampInterface;
  *
  * @internal
  */
-final class ParkedStamp implements NonSendableStampInterface
+final class SnoozedStamp implements NonSendableStampInterface
 {
 	/** @param bool $isPending no release may wake it yet, because its worker has not finished with it */
 	public function __construct(public readonly string $lock, public readonly bool $isPending = false)

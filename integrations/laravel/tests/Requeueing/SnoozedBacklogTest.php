@@ -10,16 +10,16 @@ use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
-use RedisLock\Laravel\Requeueing\ParkedCount;
+use RedisLock\Laravel\Requeueing\SnoozedCount;
 use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 
-/** Many parked jobs slow down neither the jobs of other locks nor Redis. */
-final class ParkedBacklogTest extends ContendedQueueTestCase
+/** Many snoozed jobs slow down neither the jobs of other locks nor Redis. */
+final class SnoozedBacklogTest extends ContendedQueueTestCase
 {
 	public function testAJobDoesNotSearchThePayloadsOfOtherLocks(): void
 	{
 		$this->useQueue('database');
-		$this->park(self::job('parked', lock: 'b'), 'b');
+		$this->snooze(self::job('parked', lock: 'b'), 'b');
 		$this->copyFirstRow(5000);
 		dispatch(self::job('other'));
 		DB::enableQueryLog();
@@ -36,8 +36,8 @@ final class ParkedBacklogTest extends ContendedQueueTestCase
 		$this->useQueue('database');
 		dispatch(new PlainJob('reminder'))->delay(500);
 		$this->copyFirstRow(300);
-		$this->park(self::job('far'), 'a');
-		$this->park((new PlainJob('short'))->through([Fenced::writes('a')->releaseAfter(30, 30)]), 'a');
+		$this->snooze(self::job('far'), 'a');
+		$this->snooze((new PlainJob('short'))->through([Fenced::writes('a')->releaseAfter(30, 30)]), 'a');
 		[$flag] = $this->redis()->keys($this->key('redislock:parked:*'));
 		$this->assertGreaterThan(500, $this->redis()->ttl($flag));
 		$this->copyFirstRow(300);
@@ -46,14 +46,14 @@ final class ParkedBacklogTest extends ContendedQueueTestCase
 		$this->assertSame(['holder', 'far'], $this->jobsThatSaid());
 	}
 
-	/** Version 2.0 parks a job in the same way, but sets no flag. */
+	/** Version 2.0 snoozes a job in the same way, but sets no flag. */
 	public function testWithoutAFlagANeighborIsWokenAndThenAllOthers(): void
 	{
 		$this->useQueue('database');
 		dispatch(new PlainJob('reminder'))->delay(500);
-		$this->park(self::job('far'), 'a');
+		$this->snooze(self::job('far'), 'a');
 		$this->copyFirstRow(300);
-		$this->park(self::job('near'), 'a');
+		$this->snooze(self::job('near'), 'a');
 		$this->assertSame(1, $this->redis()->del($this->redis()->keys($this->key('redislock:parked:*'))));
 		dispatch(self::job('holder'));
 		$this->runJobs(3);
@@ -71,7 +71,7 @@ final class ParkedBacklogTest extends ContendedQueueTestCase
 		foreach ([1500, 700, ...array_fill(0, 150, 3)] as $lock => $length) {
 			$jobs = array_map(static fn (int $n): string => "$lock $n " . str_repeat('x', 500), range(1, $length));
 			$entries = array_merge(...array_map(null, range(1, $length), $jobs));
-			$redis->zadd("queues:$this->id:parked:" . ParkedCount::tag($this->store(), "$lock"), ...$entries);
+			$redis->zadd("queues:$this->id:parked:" . SnoozedCount::tag($this->store(), "$lock"), ...$entries);
 			// The first job of each list has returned by itself.
 			$redis->zadd("queues:$this->id:delayed", ...array_slice($entries, 2));
 			$expected[] = $length - 1;
@@ -84,14 +84,14 @@ final class ParkedBacklogTest extends ContendedQueueTestCase
 		$redis->listen(static function () use ($lookups, $before, &$perScript): void {
 			$perScript[] = $lookups() - $before - array_sum($perScript);
 		});
-		$summary = ParkedCount::of($this->store());
+		$summary = SnoozedCount::of($this->store());
 		$server->del($server->keys("*queues:$this->id:*"));
 		$this->assertSame($expected, array_map(static fn (int $lock) => $summary->countFor("$lock"), range(0, 151)));
 		$this->assertGreaterThanOrEqual(2150, array_sum($perScript));
 		$this->assertLessThanOrEqual(500, max($perScript));
 	}
 
-	private function park(PlainJob $job, string $name): void
+	private function snooze(PlainJob $job, string $name): void
 	{
 		$label = 'Holder [wakes ' . hash('xxh32', "$this->queue $this->id") . ']';
 		($lock = Cache::client()->lock($name, 600, label: $label))->acquire();

@@ -11,16 +11,16 @@ use Illuminate\Redis\Connections\Connection;
 use Illuminate\Redis\Connections\PhpRedisClusterConnection;
 use Illuminate\Redis\Connections\PredisClusterConnection;
 use Illuminate\Support\Facades\Queue;
-use RedisLock\Common\Console\ParkedSummary;
+use RedisLock\Common\Console\SnoozedSummary;
 use RedisLock\Laravel\Cache\Store;
 use RuntimeException;
 
 /**
- * Counts the jobs that ParkedJobs has parked, in all queues of all connections.
+ * Counts the jobs that SnoozedJobs has snoozed, in all queues of all connections.
  *
  * @internal
  */
-final class ParkedCount
+final class SnoozedCount
 {
 	/** One step of a scan. Returns the cursor, and then the queue and the tag of each list, without the key's prefix. */
 	private const SCAN = <<<'LUA'
@@ -67,19 +67,19 @@ final class ParkedCount
 		return hash('xxh128', $store->lockPrefix() . $name);
 	}
 
-	public static function of(Store $store): ParkedSummary
+	public static function of(Store $store): SnoozedSummary
 	{
 		$counts = [];
 		$problems = [];
 		foreach (self::connections() as $name) {
 			try {
 				$queue = Queue::connection($name);
-				$parked = match (true) {
+				$snoozed = match (true) {
 					$queue instanceof RedisQueue => self::inRedis($queue),
 					$queue instanceof DatabaseQueue => self::inTable($queue, config("queue.connections.$name.table")),
 					default => [],
 				};
-				foreach ($parked as [$tag, $count]) {
+				foreach ($snoozed as [$tag, $count]) {
 					$counts[$tag] = ($counts[$tag] ?? 0) + $count;
 				}
 			} catch (Exception $problem) {
@@ -87,7 +87,7 @@ final class ParkedCount
 			}
 		}
 		$tag = static fn (string $name): string => self::tag($store, $name);
-		return new ParkedSummary('Parked jobs on the redis and database queues', $counts, $tag, $problems);
+		return new SnoozedSummary('Parked jobs on the redis and database queues', $counts, $tag, $problems);
 	}
 
 	/** @return array<string> one for each Redis connection and table, because several may only differ in their queue */
@@ -161,9 +161,9 @@ final class ParkedCount
 			return;
 		}
 		$rows = $queue->getDatabase()->table($table)->useWritePdo()->select('id', 'payload')
-			->whereNull('reserved_at')->where('payload', 'like', '%"' . Contention::PARKED . '":%');
+			->whereNull('reserved_at')->where('payload', 'like', '%"' . Contention::SNOOZED . '":%');
 		foreach ($rows->lazyById(200) as $row) {
-			$field = (array) (json_decode($row->payload, true)[Contention::PARKED] ?? []);
+			$field = (array) (json_decode($row->payload, true)[Contention::SNOOZED] ?? []);
 			// A job that has been released for another reason since then has a new ID.
 			if (str_ends_with((string) reset($field), ":$row->id")) {
 				yield [explode(':', reset($field))[0], 1];

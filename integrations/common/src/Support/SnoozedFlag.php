@@ -8,13 +8,13 @@ use RedisLock\LockProvider;
 use ValueError;
 
 /**
- * Says in Redis that jobs or messages may be parked for a lock, so that the release of any other lock reads no queue.
+ * Says in Redis that jobs or messages may be snoozed for a lock, so that the release of any other lock reads no queue.
  *
  * The flag is itself a lock, because a client stores nothing else. All workers share its owner token.
  *
  * @internal
  */
-final class ParkedFlag
+final class SnoozedFlag
 {
 	private const OWNER = 'parked';
 	private const LONGEST_QUORUM_TTL = 120.0;

@@ -17,7 +17,7 @@ use Symfony\Component\Messenger\Stamp\DelayStamp;
 
 /** What `bin/console redislock` adds to the CLI's output. */
 #[Group('with-the-extension')]
-final class ParkedCountTest extends WakeTestCase
+final class SnoozedCountTest extends WakeTestCase
 {
 	private const HEADING = "\nParked messages on doctrine:// transports";
 
@@ -39,7 +39,7 @@ final class ParkedCountTest extends WakeTestCase
 	}
 
 	#[DataProviderExternal(Shop::class, 'drivers')]
-	public function testLsAndInspectCountTheParkedMessages(string $driver): void
+	public function testLsAndInspectCountTheSnoozedMessages(string $driver): void
 	{
 		$app = $this->start($driver);
 		$summary = static function (string ...$words) use ($app): string {
@@ -49,9 +49,9 @@ final class ParkedCountTest extends WakeTestCase
 			return $output->fetch();
 		};
 		$this->assertSame(self::HEADING . ": none\n", $summary('inspect', 'a'));
-		$this->park($app, ['1', '2']);
-		$this->park($app, ['3'], 'json');
-		$this->park($app, ['4'], name: 'b');
+		$this->snooze($app, ['1', '2']);
+		$this->snooze($app, ['3'], 'json');
+		$this->snooze($app, ['4'], name: 'b');
 		$app->send('not parked', 'php', new DelayStamp(600_000));
 		$locks = [$this->hold('a'), $this->hold('b'), $this->hold('c')];
 

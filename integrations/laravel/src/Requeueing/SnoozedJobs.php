@@ -11,17 +11,17 @@ use Illuminate\Queue\Jobs\DatabaseJob;
 use Illuminate\Queue\Jobs\RedisJob;
 use Illuminate\Support\Carbon;
 use RedisLock\Common\Retry\Release;
-use RedisLock\Common\Support\ParkedFlag;
+use RedisLock\Common\Support\SnoozedFlag;
 use RedisLock\Laravel\Queue\JobsTable;
 use RedisLock\Laravel\Queue\QueuedJobs;
 
 /**
- * The jobs that are parked for one lock in the queue of a given job. Each is an ordinary delayed job, and only its
+ * The jobs that are snoozed for one lock in the queue of a given job. Each is an ordinary delayed job, and only its
  * delay is ever changed. So no failure here can lose or double a job.
  *
  * @internal
  */
-final class ParkedJobs
+final class SnoozedJobs
 {
 	/** Fewer due rows hold up no queue, so they get their own deliveries. */
 	private const MIN_POSTPONED = 5;
@@ -32,7 +32,7 @@ final class ParkedJobs
 	/** How many rows on each side of the job's own are searched without a flag. */
 	private const NEIGHBORS = 100;
 
-	/** A job that is parked again replaces its earlier entry. */
+	/** A job that is snoozed again replaces its earlier entry. */
 	private const ADD = <<<'LUA'
 		redis.call('ZREM', KEYS[1], ARGV[1])
 		redis.call('ZADD', KEYS[1], ARGV[2], ARGV[3])
@@ -61,7 +61,7 @@ final class ParkedJobs
 		private readonly RedisJob|DatabaseJob $job,
 		private readonly string $tag,
 		private readonly int $longestDelay,
-		private readonly ParkedFlag $flag,
+		private readonly SnoozedFlag $flag,
 		private readonly Closure $isFree,
 	) {
 	}
@@ -71,29 +71,29 @@ final class ParkedJobs
 	{
 		if ($this->job instanceof RedisJob) {
 			// The job's place in line.
-			$place = $this->job->payload()[Contention::PARKED] ?? sprintf('%.6F', microtime(true));
-			return [Contention::PARKED => $place];
+			$place = $this->job->payload()[Contention::SNOOZED] ?? sprintf('%.6F', microtime(true));
+			return [Contention::SNOOZED => $place];
 		}
 		// A job that backs off later has another id and more attempts, so neither text matches its row then.
 		$row = "$this->tag:{$this->job->getJobId()}";
-		return [Contention::PARKED => $mayBePostponed ? [$row, $this->group($this->job->attempts() - 1)] : $row];
+		return [Contention::SNOOZED => $mayBePostponed ? [$row, $this->group($this->job->attempts() - 1)] : $row];
 	}
 
-	/** Call it after the job's release. A database only needs the flag, because the payload identifies a parked row. */
+	/** Call it after the job's release. A database only needs the flag, because the payload identifies a snoozed row. */
 	public function add(): void
 	{
 		if ($this->job instanceof RedisJob) {
 			$payload = $this->job->getReservedJob();
-			$place = (string) (float) (json_decode($payload, true)[Contention::PARKED] ?? 0);
+			$place = (string) (float) (json_decode($payload, true)[Contention::SNOOZED] ?? 0);
 			$this->evaluate($this->job, self::ADD, $this->job->getRawBody(), $place, $payload, $this->longestDelay + 1);
 		} else {
-			// The job is parked in any case. Clocks differ a little.
+			// The job is snoozed in any case. Clocks differ a little.
 			rescue(fn () => $this->flag->setFor($this->longestDelay + 2), report: false);
 		}
 	}
 
 	/**
-	 * Call it after add(). In a database, parked rows go before all later jobs each time that their delay ends, so
+	 * Call it after add(). In a database, snoozed rows go before all later jobs each time that their delay ends, so
 	 * hundreds of them would block the queue. They would be refused as this job was, so they are delayed with it.
 	 *
 	 * @param int $waited seconds since this job first found the lock held
@@ -121,13 +121,13 @@ final class ParkedJobs
 	}
 
 	/**
-	 * For each lock, moves the job that was parked first to the front of the queue. If a lock is held again, none of
-	 * its jobs is woken, because it would only be parked again.
+	 * For each lock, moves the job that was snoozed first to the front of the queue. If a lock is held again, none of
+	 * its jobs is woken, because it would only be snoozed again.
 	 *
 	 * @param non-empty-list<self> $locks those of one job
-	 * @param bool $wasParked this job has been parked itself, so others may be, even if their flag has gone
+	 * @param bool $wasSnoozed this job has been snoozed itself, so others may be, even if their flag has gone
 	 */
-	public static function wakeOneOfEach(array $locks, bool $wasParked): void
+	public static function wakeOneOfEach(array $locks, bool $wasSnoozed): void
 	{
 		$job = $locks[0]->job;
 		if ($job instanceof RedisJob) {
@@ -140,7 +140,7 @@ final class ParkedJobs
 			return;
 		}
 		$now = Carbon::now()->getTimestamp();
-		$flagged = $wasParked ? $locks : self::withFlag($locks);
+		$flagged = $wasSnoozed ? $locks : self::withFlag($locks);
 		foreach (self::ifAny($flagged, static fn (array $tags): array => $locks[0]->findInQueue($now, $tags)) as $lock) {
 			$lock->wakeRow(($lock->isFree)() ? $lock->findInQueue($now, [$lock->tag]) : [], $now);
 		}
@@ -185,7 +185,7 @@ final class ParkedJobs
 		return count($locks) <= 1 || $find(array_column($locks, 'tag')) !== [] ? $locks : [];
 	}
 
-	/** @param array<int|string> $ids the rows that may be parked for this lock. The first one that is gets woken */
+	/** @param array<int|string> $ids the rows that may be snoozed for this lock. The first one that is gets woken */
 	private function wakeRow(array $ids, int $now): void
 	{
 		foreach ($ids as $id) {
@@ -198,11 +198,11 @@ final class ParkedJobs
 
 	/**
 	 * @param list<string> $tags
-	 * @return array<int|string> the IDs of the first rows that may be parked for any of these locks
+	 * @return array<int|string> the IDs of the first rows that may be snoozed for any of these locks
 	 */
 	private function findInQueue(int $now, array $tags): array
 	{
-		// Parked rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
+		// Snoozed rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
 		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
 			->where(static function (Builder $rows) use ($now, $tags): void {
 				$rows->where('available_at', '<=', $now);
@@ -215,7 +215,7 @@ final class ParkedJobs
 	}
 
 	/**
-	 * A row has no flag if Redis has lost it, or if version 2.0 has parked the row. Workers take rows in the order of
+	 * A row has no flag if Redis has lost it, or if version 2.0 has snoozed the row. Workers take rows in the order of
 	 * their IDs, so a job that has met this one is usually among the next rows that still exist.
 	 *
 	 * @param list<string> $tags
@@ -225,12 +225,12 @@ final class ParkedJobs
 	{
 		// With this condition in WHERE, the limit would not bound the search.
 		$hasTag = implode(' or ', array_fill(0, count($tags), 'payload like ?'));
-		$isParked = 'queue = ? and reserved_at is null and available_at between ? and ? and '
+		$isSnoozed = 'queue = ? and reserved_at is null and available_at between ? and ? and '
 			. (count($tags) === 1 ? $hasTag : "($hasTag)");
 		$patterns = array_map(static fn (string $tag): string => self::pattern("$tag:"), $tags);
 		$values = [$this->job->getQueue(), $now + 1, $now + $this->longestDelay, ...$patterns];
 		$side = fn (string $operator, string $direction): Builder => JobsTable::of($this->job)
-			->selectRaw("case when $isParked then id end as parked", $values)
+			->selectRaw("case when $isSnoozed then id end as parked", $values)
 			->where('id', $operator, $this->job->getJobId())->orderBy('id', $direction)->limit(self::NEIGHBORS);
 		$neighbors = $side('<', 'desc')->unionAll($side('>', 'asc'));
 		return $neighbors->newQuery()->useWritePdo()->fromSub($neighbors, 'neighbors')
@@ -240,7 +240,7 @@ final class ParkedJobs
 	/** Matches the start of a value in our field. A job's text cannot imitate the key, as JSON escapes quotes. */
 	private static function pattern(string $value): string
 	{
-		return '%"' . Contention::PARKED . "\":%\"$value%";
+		return '%"' . Contention::SNOOZED . "\":%\"$value%";
 	}
 
 	/** Names the jobs that may be postponed together. $attempts is the count after the refund. */
