@@ -22,9 +22,21 @@ abstract class Application
 
 	abstract public function execute(string $sql): int;
 
+	/** Runs the work in a transaction of the application, and rolls that back. */
+	abstract protected function rollBackAfter(Closure $work): mixed;
+
 	public function buy(int $user, string $key, array $cart, string $card): string
 	{
-		return $this->checkout->buy($user, $key, $cart, $card);
+		$cents = 0;
+		foreach ($cart as $product => $quantity) {
+			$cents += $quantity * (CheckoutTrials::PRICES[$product] ?? 1);
+		}
+		return $this->checkout->buy($user, $key, $cart, $cents, $card);
+	}
+
+	public function inTransaction(string $method, mixed ...$arguments): mixed
+	{
+		return $this->rollBackAfter(fn () => $this->$method(...$arguments));
 	}
 
 	public function sweep(): void

@@ -7,7 +7,7 @@ namespace RedisLock\Tests\Checkout;
 /** User 1 buys two units of product 1, and the last unit of product 2, which a rival wants too. */
 final class CheckoutTrials extends Trials
 {
-	private const PRICES = [1 => 500, 2 => 900, 3 => 100];
+	public const PRICES = [1 => 500, 2 => 900, 3 => 100];
 	private const CART = [1 => 2, 2 => 1];
 	private const FAULTS = [
 		'kill: rival, repeat',
@@ -79,9 +79,74 @@ final class CheckoutTrials extends Trials
 	{
 		$this->atEachStep('good', ['pause: other cart']);
 		$this->call($this->begin('good'));
-		$this->expect('refused', $this->call($this->callsOf('other cart')[0]), 'another cart');
+		$this->expect('key reused', $this->call($this->callsOf('other cart')[0]), 'another cart');
+		$this->expect('key reused', $this->call(['buy', 1, $this->key, [1 => 0], 'good']), 'an invalid cart');
 		$this->expect('paid', $this->call(['buy', 2, $this->key, [3 => 1], 'good']), 'another user');
 		$this->audit();
+	}
+
+	public function aRefusalThatOverlapsTheFirstRequest(): void
+	{
+		$this->atEachStep('single-use', ['pause: repeat', 'late: repeat']);
+		$this->atEachStep('good', ['pause: no token'], from: 'provider create');
+
+		$call = $this->begin('single-use');
+		$answers = $this->shop->interrupt($call, 'Redis', 'pause', [$call]);
+		$this->expect(['rejected', 'rejected'], $answers, 'both answers if the refusal is saved first');
+		$this->audit();
+	}
+
+	public function aRefusalAfterATimeoutInCreate(): void
+	{
+		$call = $this->begin('burnt');
+		$this->expectFailure($this->call($call), 'timed out', 'the first request fails');
+		$this->expect('rejected', $this->call($call), 'the repeat');
+		$this->expect('rejected', $this->call(['buy', 1, $this->key, self::CART, 'good']), 'a repeat with a good card');
+		$this->audit();
+	}
+
+	public function aRepeatWithANewToken(): void
+	{
+		$this->expectFailure($this->call($this->begin('reply-lost')), 'timed out', 'the first request fails');
+		foreach (['good', 'junk', ''] as $card) {
+			$this->expect('paid', $this->call(['buy', 1, $this->key, self::CART, $card]), "the token '$card'");
+		}
+		$this->expect(1, count($this->shop->network->provider->payments), 'the payments');
+		$this->audit();
+	}
+
+	public function aChangedPrice(): void
+	{
+		$call = $this->begin('good');
+		$this->shop->execute('UPDATE products SET cents = 5000 WHERE id = 1');
+		$this->expect('price changed', $this->call($call), 'the answer');
+		$this->audit();
+
+		$this->call($call = $this->begin('reply-lost'));
+		$this->shop->execute('UPDATE products SET cents = 5000 WHERE id = 1');
+		$this->expect('paid', $this->call($call), 'a repeat of an order at the old price');
+		$this->audit();
+	}
+
+	public function aCancellationThatIsOnlyAcknowledged(): void
+	{
+		$call = $this->begin('good');
+		$this->shop->network->provider->onlyAcknowledges = true;
+		$answers = $this->shop->interrupt($call, 'provider confirm', 'pause', [['sweep']]);
+		$this->expectFailure($answers[0], 'Refund order', 'the request fails');
+		$this->expect('refund due', $this->call($call), 'the repeat');
+	}
+
+	public function anOuterTransaction(): void
+	{
+		$call = $this->begin('good');
+		$this->expectFailure($this->call(['inTransaction', ...$call]), 'cannot undo', 'the request fails');
+		$this->expect([], $this->shop->network->provider->payments, 'the payments');
+		if ($this->shop->package !== 'pdo') {
+			$this->expectFailure($this->call(['inTest', 'inTransaction', ...$call]), 'cannot undo', 'a test fails');
+			$this->expect('paid', $this->call(['inTest', ...$call]), "the answer in a test's transaction");
+			$this->expect([], $this->shop->rows('SELECT * FROM orders'), 'the orders after that test');
+		}
 	}
 
 	public function aStandbyThatLacksTheOrder(): void
@@ -106,7 +171,7 @@ final class CheckoutTrials extends Trials
 			$this->call($call);
 			$this->shop->execute('DELETE FROM products WHERE id = 2');
 			$this->expect($status, $this->call($call), "the repeat with the card '$card'");
-			$this->expect('refused', $this->shop->call(...$this->callsOf('rival'))[0], 'a new cart');
+			$this->expect('invalid', $this->shop->call(...$this->callsOf('rival'))[0], 'a new cart');
 			$this->audit();
 		}
 	}
@@ -128,8 +193,8 @@ final class CheckoutTrials extends Trials
 		$this->begin('good');
 		$rows = 'SELECT COUNT(*) FROM redislock_fences';
 		$before = $this->shop->value($rows);
-		foreach ([array_fill(1000, 100, 1), [1 => 1, PHP_INT_MAX => 1]] as $cart) {
-			$this->expect(['refused'], $this->shop->call(['buy', 1, $this->key, $cart, 'good']), 'the answer');
+		foreach ([array_fill(1000, 100, 1), [1 => 1, PHP_INT_MAX => 1]] as $user => $cart) {
+			$this->expect(['invalid'], $this->shop->call(['buy', $user, $this->key, $cart, 'good']), 'the answer');
 		}
 		$this->expect($before, $this->shop->value($rows), 'the rows of the fence table');
 		$this->expect([], $this->shop->network->provider->payments, 'the payments');
@@ -147,7 +212,7 @@ final class CheckoutTrials extends Trials
 
 		$this->shop->execute('UPDATE products SET stock = 100 WHERE id = 3');
 		$this->units[3] = 100;
-		$this->expect(['refused'], $this->shop->call(['buy', 3, 'all', [3 => 100], 'slow']), 'the whole stock');
+		$this->expect(['invalid'], $this->shop->call(['buy', 3, 'all', [3 => 100], 'slow']), 'the whole stock');
 		$this->audit();
 	}
 
@@ -202,6 +267,7 @@ final class CheckoutTrials extends Trials
 		return [match ($action) {
 			'repeat' => ['buy', 1, $this->key, self::CART, $this->card],
 			'rival' => ['buy', 2, $this->key, [2 => 1], 'good'],
+			'no token' => ['buy', 1, $this->key, self::CART, ''],
 			'other cart' => ['buy', 1, $this->key, [3 => 1], 'good'],
 			'sweep' => ['sweep'],
 			'old job' => ['execute', 'UPDATE products SET stock = stock - 1 WHERE id = 2 AND stock > 0'],
@@ -243,6 +309,8 @@ final class CheckoutTrials extends Trials
 		foreach ($orders as $order) {
 			$this->expect(false, $order['status'] === 'reserved', 'an order stays reserved');
 			if ($order['status'] === 'paid') {
+				$payment = $this->shop->network->provider->payments[$order['payment']];
+				$this->expect($order['id'], $payment['reference'], "the payment's reference");
 				foreach (json_decode($order['request'], true)['cart'] as $product => $quantity) {
 					$left[$product] -= $quantity;
 					$charges[$order['payment']] ??= 0;
@@ -259,7 +327,7 @@ final class CheckoutTrials extends Trials
 		foreach ($this->answers as [[, $user, $key, $cart], $answer]) {
 			$order = $orders[hash('sha256', "$user:$key")] ?? null;
 			$isSame = $order === null || json_decode($order['request'], true)['cart'] === $cart;
-			$this->expect($isSame ? $order['status'] ?? null : 'refused', $answer, "an answer to user $user");
+			$this->expect($isSame ? $order['status'] ?? null : 'key reused', $answer, "an answer to user $user");
 		}
 	}
 

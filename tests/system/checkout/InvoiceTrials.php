@@ -13,6 +13,9 @@ final class InvoiceTrials extends Trials
 
 	private bool $isCancelled;
 
+	/** The payment's ID that the customer sees with the first decline. */
+	private string $declined;
+
 	public function aGoodCard(): void
 	{
 		$this->atEachStep('good', ['kill: nothing', ...self::FAULTS]);
@@ -62,6 +65,50 @@ final class InvoiceTrials extends Trials
 		$this->expect('paid', $this->status(), 'the invoice');
 	}
 
+	public function aRejectedToken(): void
+	{
+		$this->atEachStep('single-use', ['pause: duplicate'], from: 'provider create');
+
+		$this->call($this->begin('junk'));
+		$this->expect('declined', $this->status(), 'the invoice');
+		array_map($this->call(...), $this->callsOf('pay again'));
+		$this->audit();
+		$this->expect('paid', $this->status(), 'the invoice with another card');
+	}
+
+	public function aConfirmationThatKeepsFailing(): void
+	{
+		foreach (['open' => 'declined', 'paid' => 'paid'] as $state => $status) {
+			$this->call($this->begin('stuck'));
+			$this->drainQueue();
+			$this->expect('confirming', $this->status(), 'the invoice within the hour');
+			$this->shop->network->provider->payments['payment-0']['state'] = $state;
+			$this->shop->execute("UPDATE invoices SET cancel_after = cancel_after - 3601 WHERE id = $this->id");
+			$this->audit();
+			$this->expect($status, $this->status(), 'the invoice after the hour');
+		}
+	}
+
+	public function anOuterTransaction(): void
+	{
+		$this->begin('good');
+		$call = ['chargeNow', $this->id];
+		$this->expectFailure($this->call(['inTransaction', ...$call]), 'cannot undo', 'the job fails');
+		$this->expect([], $this->shop->network->provider->payments, 'the payments');
+		$this->audit();
+
+		$this->begin('good');
+		$this->expect(null, $this->call(['inTest', 'chargeNow', $this->id]), "the job in a test's transaction");
+		$this->expect(['payment-0' => 500], $this->shop->network->provider->charges(), 'the charges of that test');
+		$this->expect('due', $this->status(), 'the invoice after that test');
+
+		if ($this->shop->package === 'laravel') {
+			$this->begin('good');
+			$this->call(['chargeAfterCommit', $this->id]);
+			$this->expect('paid', $this->status(), 'the invoice of a job with afterCommit()');
+		}
+	}
+
 	public function aStandbyThatLacksThePayment(): void
 	{
 		if ($this->shop->driver === 'pgsql') {
@@ -86,9 +133,10 @@ final class InvoiceTrials extends Trials
 	{
 		$this->id = 1 + (int) $this->shop->value('SELECT MAX(id) FROM invoices');
 		$this->isCancelled = false;
+		$this->declined = $story === 'junk' ? '' : 'payment-0';
 		$this->shop->network->provider = new Provider();
 		$this->shop->execute(App::EMPTY_QUEUE);
-		$this->shop->execute("INSERT INTO invoices VALUES ($this->id, 500, '$story', 'due', NULL)");
+		$this->shop->execute("INSERT INTO invoices (id, cents, card, status) VALUES ($this->id, 500, '$story', 'due')");
 		$this->expect([null], $this->shop->call(['dispatch', $this->id]), 'the dispatch');
 		return ['work'];
 	}
@@ -96,7 +144,7 @@ final class InvoiceTrials extends Trials
 	protected function callsOf(string $action): array
 	{
 		$job = [['dispatch', $this->id], ['work']];
-		$payAgain = sprintf(strtr(Recipe::sql('UPDATE')[0], ['?' => '%s']), "'good'", $this->id, "'payment-0'");
+		$payAgain = sprintf(strtr(Recipe::sql('UPDATE')[0], ['?' => '%s']), "'good'", $this->id, "'$this->declined'");
 		return match ($action) {
 			'nothing' => [],
 			'duplicate' => $job,
@@ -135,6 +183,9 @@ final class InvoiceTrials extends Trials
 			$this->shop->rows("SELECT * FROM invoices WHERE id = $this->id")[0];
 		$this->expect(true, in_array($status, ['paid', 'declined', 'cancelled'], true), "a $status invoice has ended");
 		$this->expect($status === 'paid' ? [$payment => 500] : [], $provider->charges(), 'the charges');
+		foreach ($provider->payments as ['reference' => $reference]) {
+			$this->expect("invoice:$this->id", $reference, "a payment's reference");
+		}
 		$this->expect($status === 'paid', $provider->receipts > 0, 'there is a receipt');
 		if ($this->isCancelled) {
 			$this->expect('cancelled', $status, 'the invoice after a cancellation');

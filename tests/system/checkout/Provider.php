@@ -9,14 +9,19 @@ namespace RedisLock\Tests\Checkout;
  *
  *   good        it is paid                           declined    it is declined, but a second try would be paid
  *   reply-lost  it is paid, and the call times out   late        the call times out, and arrives after everything else
- *   slow        it stays in progress for a while     single-use  it is paid, and create() then refuses the card
+ *   slow        it stays in progress for a while     stuck       every call times out, and nothing is paid
+ *
+ * create() rejects the card "junk". It accepts "single-use" and "burnt" once, and then loses its reply for "burnt".
  */
 final class Provider
 {
-	/** @var array<string, array{cents: int, card: string, state: string, tries: int}> */
+	/** @var array<string, array{cents: int, card: string, reference: string, state: string, tries: int}> */
 	public array $payments = [];
 
 	public int $receipts = 0;
+
+	/** Whether cancel() answers true without cancelling. */
+	public bool $onlyAcknowledges = false;
 
 	/** @var list<string> */
 	private array $delayed = [];
@@ -55,19 +60,23 @@ final class Provider
 		return array_map(static fn (array $payment): int => $payment['cents'], $paid);
 	}
 
-	private function create(int $cents, string $card): string|false
+	private function create(int $cents, string $card, string $reference): string|false|null
 	{
-		if ($card === 'single-use' && $this->charges() !== []) {
+		$isUsed = in_array($card, array_column($this->payments, 'card'), true);
+		if ($card === 'junk' || ($isUsed && in_array($card, ['single-use', 'burnt'], true))) {
 			return false;
 		}
 		$id = 'payment-' . count($this->payments);
-		$this->payments[$id] = ['cents' => $cents, 'card' => $card, 'state' => 'open', 'tries' => 0];
-		return $id;
+		$this->payments[$id] = compact('cents', 'card', 'reference') + ['state' => 'open', 'tries' => 0];
+		return $card === 'burnt' ? null : $id;
 	}
 
 	private function confirm(string $id): ?bool
 	{
 		$payment = &$this->payments[$id];
+		if ($payment['card'] === 'stuck') {
+			return null;
+		}
 		$card = $payment['tries']++ === 0 ? $payment['card'] : 'good';
 		if ($payment['state'] === 'open') {
 			$payment['state'] = ['declined' => 'open', 'late' => 'open', 'slow' => 'in progress'][$card] ?? 'paid';
@@ -81,6 +90,9 @@ final class Provider
 
 	private function cancel(string $id): ?bool
 	{
+		if ($this->onlyAcknowledges) {
+			return true;
+		}
 		$payment = &$this->payments[$id];
 		if ($payment['state'] === 'open') {
 			$payment['state'] = 'cancelled';

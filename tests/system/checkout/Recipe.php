@@ -31,7 +31,7 @@ final class Recipe
 			$sources = [$class];
 			$edits += ['Fenced::on($this->db)' => 'Fenced::on($this->db, ttl: RedisLock\Tests\Checkout\App::$ttl)'];
 		} else {
-			$replaced = '/^\t\w+ function (__construct|once|select|write)\(.*?^\t}/ms';
+			$replaced = '/^\t\w+ function (__construct|once|inTransaction|select|write)\(.*?^\t}/ms';
 			$sources = [
 				file_get_contents(__DIR__ . "/$package/Queries.php"),
 				str_replace("class Checkout\n{", 'class Checkout { use Queries;', preg_replace($replaced, '', $class)),

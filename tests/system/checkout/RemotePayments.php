@@ -7,9 +7,9 @@ final class RemotePayments implements Payments
 {
 	public static string $socket;
 
-	public function create(int $cents, string $card): string
+	public function create(int $cents, string $card, string $reference): string
 	{
-		return self::call('create', $cents, $card) ?: throw new DomainException('The card has been used');
+		return self::call('create', $cents, $card, $reference) ?: throw new DomainException('The token is rejected');
 	}
 
 	public function confirm(string $payment): bool

@@ -39,9 +39,7 @@ final class Shop
 		mkdir($this->folder);
 		$this->files = [...Recipe::write($this->folder, $package, $edits), __DIR__ . '/RemotePayments.php'];
 		$this->database = new CounterDatabase($driver);
-		array_map($this->execute(...), Recipe::sql('CREATE TABLE'));
-		$columns = 'id INT PRIMARY KEY, cents INT, card TEXT, status TEXT, payment_id TEXT';
-		$this->execute("CREATE TABLE invoices ($columns)");
+		array_map($this->execute(...), [...Recipe::sql('CREATE TABLE prod'), ...Recipe::sql('CREATE TABLE inv')]);
 		$servers = ['database' => $this->database->socket(), 'redis' => $redis->socket];
 		$this->network = new Network($this->folder, $driver, $servers);
 		$this->others = $this->start($servers + ['provider' => $this->network->sockets['others']], 600.0, false);

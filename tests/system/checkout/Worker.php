@@ -5,7 +5,6 @@ declare(strict_types=1);
 namespace RedisLock\Tests\Checkout;
 
 use Closure;
-use DomainException;
 use RemotePayments;
 use RuntimeException;
 use Throwable;
@@ -16,7 +15,7 @@ final class Worker
 	/** @var resource */
 	public $channel;
 
-	/** @var list<mixed> one for each call: its result, "refused", or a "!" and its exception */
+	/** @var list<mixed> one for each call: its result, or a "!" and its exception */
 	private array $answers = [];
 
 	private int $expected = 0;
@@ -99,8 +98,6 @@ final class Worker
 			foreach (json_decode($line, true) as $call) {
 				try {
 					$answer = $application->{$call[0]}(...array_slice($call, 1));
-				} catch (DomainException) {
-					$answer = 'refused';
 				} catch (Throwable $problem) {
 					$answer = '!' . $problem::class . ': ' . substr($problem->getMessage(), 0, 300);
 				}

@@ -47,14 +47,14 @@ function safeguards(string $package, string $driver): array
 function safeguards_of_checkout(): array
 {
 	$confirm = 'return $this->payments->confirm($order[\'payment\']);';
-	$create = '$payment = $cents === 0 ? \'\' : $this->payments->create($cents, $card);';
+	$create = '$payment = $cents === 0 ? \'\' : $this->createPayment($cents, $card, $id);';
 	$lookUp = "if (\$this->find(\$id) === null) {\n";
 	$unfenced = '(new RedisLock\Client())->locks($names, 600.0)->synchronized(function () use ($work) {'
 		. TRANSACTION . '}, 2.0);';
 	return [
 		"the products' locks" => ['codeThatWritesTheStockBack', [LOCKS => TRANSACTION]],
 		'the fence' => ['codeThatWritesTheStockBack', [LOCKS => $unfenced]],
-		'once()' => ['aRepeatThatOvertakes', ['$fenced->once($id, $work)' => '$work()']],
+		'once()' => ['anOrderOfTheOldRecipes', ['$fenced->once($id, $work)' => '$work()']],
 		'the transaction' => ['aGoodCard', [LOCKS => '$work();']],
 		'the check of the stock' => ['aSoldOutCart', ['AND stock >= ?' => 'AND ? > 0']],
 		'the return of a partial cart' => ['aSoldOutCart', ['$this->returnStock($taken);' => '']],
@@ -73,15 +73,25 @@ function safeguards_of_checkout(): array
 		'the sweep' => ['aGoodCard', ['$this->settle($order, isPaid: false);' => '']],
 		'the comparison of the request' => ['anotherCartWithTheSameKey', ['!== $request' => '=== null']],
 		'the user in the ID' => ['anotherCartWithTheSameKey', ['"$user:$key"' => '"1:$key"']],
-		'the first look for the order' => ['aRepeatAfterTheCleanUp', [$lookUp => 'if (true) {']],
+		'the first look for the order' => ['aRepeatWithANewToken', [$lookUp => 'if (true) {']],
 		'the second look for the order' => ['aRepeatThatOvertakes', [
 			'$this->find($id) === null) { //' => 'true) { //',
 		]],
 		'the write before the charge' => ['aStandbyThatLacksTheOrder', ['$this->write($count,' => 'max(1, $count,']],
 		"that write's row count" => ['aFailoverThatLosesTheOrder', ["['payment']) === 0" => "['payment']) < 0"]],
-		"the order's status in the release" => ['aRepeatAfterTheCleanUp', ["['id']) === 1" => "['id']) >= 0"]],
+		"the order's status in the release" => ['aRepeatAfterTheCleanUp', ["'unpaid')) {" => "'unpaid') || 1) {"]],
 		'the refusal of unknown products' => ['aCartOfUnknownProducts', [
-			"throw new \\DomainException('Unknown product')" => '1',
+			"['cents'] ?? null" => "['cents'] ?? 1",
+		]],
+		'the saved refusal' => ['aRefusalThatOverlapsTheFirstRequest', [
+			"\$save('rejected');" => "throw new Exception('rejected');",
+		]],
+		'the request without its token' => ['aRepeatWithANewToken', ['=> $cart]' => '=> $cart, $card]']],
+		'the check of the total' => ['aChangedPrice', ['$total !== $cents' => '$total === null']],
+		'the mark for a refund' => ['aCancellationThatIsOnlyAcknowledged', ["'unpaid', 'refund due'" => "'', ''"]],
+		'the refusal of a transaction' => ['anOuterTransaction', [
+			LOCKS => '$work();',
+			'$this->inTransaction()' => 'false',
 		]],
 		'the short turns' => ['aCartThatWaitsForABusyProduct', ['wait: 0.25' => 'wait: 2.0', '=== 8' => '=== 1']],
 		'the limit of units' => ['aCartThatCouldHoldUpOthers', ['\d?$' => '\d*$']],
@@ -94,7 +104,8 @@ function safeguards_of_job(string $package): array
 	$edits = $package === 'laravel' ? [
 		'lock' => ['[Fenced::writes("invoice:$this->invoiceId")]' => '[]'],
 		'fence' => ['invoiceId")]' => 'invoiceId")->fenceWrites(false)]'],
-		'saved' => ['$payment])->save();' => '$payment]);'],
+		'saved' => ['($changes)->save();' => '($changes);'],
+		'transaction' => ['$transactions->isNotEmpty()' => 'false'],
 		'cancel' => [' || !$payments->cancel($invoice->payment_id)' => ''],
 		'due' => ["status === 'due'" => "status !== 'cancelled'"],
 		'receipt' => ["'paid' => Send" => "'paid' => isset(\$isPaid) && Send"],
@@ -102,11 +113,12 @@ function safeguards_of_job(string $package): array
 		'lock' => ["#[Locked('invoice:{invoice}')]" => ''],
 		'fence' => ["'invoice:{invoice}'" => "'invoice:{invoice}', fenceWrites: false"],
 		'saved' => [
-			"\$this->db->update('invoices', ['status' => \$status, 'payment_id' => \$payment], ['id' => \$id]);" => '',
+			"\$this->db->update('invoices', \$changes, ['id' => \$id]);" => '',
 			"['status' => \$status]" => "['status' => \$status, 'payment_id' => \$payment]",
 		],
+		'transaction' => ['if ($this->db->isTransactionActive() || ' => 'if ('],
 		'cancel' => [' || !$this->payments->cancel($payment)' => ''],
-		'due' => ["status === 'due'" => "status !== 'cancelled'"],
+		'due' => ["status'] === 'due'" => "status'] !== 'cancelled'"],
 		'receipt' => ["'paid' => \$this" => "'paid' => isset(\$isPaid) && \$this"],
 	];
 	return [
@@ -116,6 +128,9 @@ function safeguards_of_job(string $package): array
 		'the cancellation' => ['aDeclineThatADelayedCallFollows', $edits['cancel']],
 		'the check of the status' => ['aGoodCard', $edits['due']],
 		'the receipt on every attempt' => ['aGoodCard', $edits['receipt']],
+		'the refusal of a transaction' => ['anOuterTransaction', $edits['transaction']],
+		'the decline of a rejected token' => ['aRejectedToken', ["\$changes = ['status' => 'declined']" => 'return']],
+		'the cancellation after an hour' => ['aConfirmationThatKeepsFailing', ['? false' => '? throw $e']],
 		'the refusal of an unknown status' => ['anOrderOfTheOldRecipe', ['default => throw' => 'default =>']],
 	];
 }

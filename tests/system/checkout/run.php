@@ -90,7 +90,7 @@ foreach (explode(' ', $parts) as $part) {
 		'row-locks' => play_all(
 			new Shop($package, $driver, $redis, without_redis($package)),
 			CheckoutTrials::class,
-			$wanted(['aGoodCard', 'aDeclinedCard']),
+			$wanted(['aGoodCard', 'aDeclinedCard', 'aRepeatWithANewToken', 'anOuterTransaction']),
 			'the checkout without Redis',
 		),
 		'safeguards' => remove_safeguards($package, $driver, $redis, $only),

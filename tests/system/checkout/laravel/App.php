@@ -10,6 +10,7 @@ use Closure;
 use Illuminate\Contracts\Console\Kernel;
 use Illuminate\Database\Eloquent\Model;
 use Illuminate\Foundation\Application as Laravel;
+use Illuminate\Foundation\Testing\RefreshDatabase;
 use Illuminate\Support\Facades\DB;
 use Payments;
 use RedisLock\Laravel\Fenced;
@@ -82,6 +83,51 @@ final class App extends Application
 	public function work(): void
 	{
 		$this->kernel->call('queue:work --once --sleep=0 --quiet');
+	}
+
+	/** Makes the call inside the transaction that RefreshDatabase puts around a test. */
+	public function inTest(string $method, mixed ...$arguments): mixed
+	{
+		$manager = app('db.transactions');
+		$test = new class (app()) {
+			use RefreshDatabase;
+
+			public Closure $end;
+
+			public function __construct(public Laravel $app)
+			{
+			}
+
+			public function beforeApplicationDestroyed(Closure $end): void
+			{
+				$this->end = $end;
+			}
+		};
+		$test->beginDatabaseTransaction();
+		try {
+			return $this->$method(...$arguments);
+		} finally {
+			($test->end)();
+			DB::setTransactionManager(app()->instance('db.transactions', $manager));
+			DB::reconnect();
+		}
+	}
+
+	public function chargeAfterCommit(int $invoice): void
+	{
+		DB::transaction(function () use ($invoice): void {
+			ChargeInvoice::dispatch($invoice)->onConnection('sync')->afterCommit();
+		});
+	}
+
+	protected function rollBackAfter(Closure $work): mixed
+	{
+		DB::beginTransaction();
+		try {
+			return $work();
+		} finally {
+			DB::rollBack();
+		}
 	}
 
 	protected function locked(string $name, Closure $work, ?array $id = null): void

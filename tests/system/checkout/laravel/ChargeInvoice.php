@@ -1,12 +1,13 @@
 <?php
 
+// The job of docs/recipes/payments.md.
+
 declare(strict_types=1);
 
 use Illuminate\Contracts\Queue\ShouldQueue;
 use Illuminate\Foundation\Queue\Queueable;
 use RedisLock\Laravel\Fenced;
 
-/** The job of docs/recipes/payments.md. */
 final class ChargeInvoice implements ShouldQueue
 {
 	use Queueable;
@@ -26,12 +27,26 @@ final class ChargeInvoice implements ShouldQueue
 	public function handle(Payments $payments): void
 	{
 		$invoice = Invoice::findOrFail($this->invoiceId);
+		$transactions = app('db.transactions')->callbackApplicableTransactions(); // without that of RefreshDatabase
+		if ($invoice->getConnection()->transactionLevel() > 0 && $transactions->isNotEmpty()) {
+			throw new \LogicException('Dispatch this job after the commit, because a rollback cannot undo its charge');
+		}
 		if ($invoice->status === 'due') {
-			$payment = $payments->create($invoice->cents, $invoice->card);
-			$invoice->forceFill(['status' => 'confirming', 'payment_id' => $payment])->save();
+			try {
+				$payment = $payments->create($invoice->cents, $invoice->card, "invoice:$invoice->id");
+				$changes = ['status' => 'confirming', 'payment_id' => $payment, 'cancel_after' => time() + 3600];
+			} catch (\DomainException) {
+				$changes = ['status' => 'declined'];
+			}
+			$invoice->forceFill($changes)->save();
 		}
 		if ($invoice->status === 'confirming') {
-			$isPaid = $payments->confirm($invoice->payment_id) || !$payments->cancel($invoice->payment_id);
+			try {
+				$isPaid = $payments->confirm($invoice->payment_id);
+			} catch (\Exception $e) {
+				$isPaid = time() > $invoice->cancel_after ? false : throw $e;
+			}
+			$isPaid = $isPaid || !$payments->cancel($invoice->payment_id);
 			$invoice->forceFill(['status' => $isPaid ? 'paid' : 'declined'])->save();
 		}
 		match ($invoice->status) {

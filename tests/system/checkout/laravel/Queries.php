@@ -18,6 +18,12 @@ trait Queries
 		Fenced::writes($names)->run(fn () => Fenced::once($id, $work));
 	}
 
+	private function inTransaction(): bool
+	{
+		// The second condition ignores the transaction that RefreshDatabase puts around a test.
+		return DB::transactionLevel() > 0 && app('db.transactions')->callbackApplicableTransactions()->isNotEmpty();
+	}
+
 	private function select(string $sql, int|string ...$values): array
 	{
 		return array_map(get_object_vars(...), DB::selectFromWriteConnection($sql, $values));

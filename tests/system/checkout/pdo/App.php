@@ -26,6 +26,16 @@ final class App extends Application
 		$this->checkout = new Checkout($this->db, new RemotePayments());
 	}
 
+	protected function rollBackAfter(Closure $work): mixed
+	{
+		$this->db->beginTransaction();
+		try {
+			return $work();
+		} finally {
+			$this->db->rollBack();
+		}
+	}
+
 	protected function locked(string $name, Closure $work, ?array $id = null): void
 	{
 		$fenced = Fenced::on($this->db, ttl: self::$ttl);

@@ -8,6 +8,8 @@ use ChargeInvoice;
 use ChargeInvoiceHandler;
 use Checkout;
 use Closure;
+use DAMA\DoctrineTestBundle\DAMADoctrineTestBundle;
+use DAMA\DoctrineTestBundle\Doctrine\DBAL\StaticDriver;
 use Doctrine\Bundle\DoctrineBundle\DoctrineBundle;
 use Payments;
 use Psr\Container\ContainerInterface;
@@ -43,7 +45,10 @@ final class Kernel extends BaseKernel
 
 	public function registerBundles(): iterable
 	{
-		return [new FrameworkBundle(), new DoctrineBundle(), new RedisLockSymfonyBundle()];
+		yield from [new FrameworkBundle(), new DoctrineBundle(), new RedisLockSymfonyBundle()];
+		if ($this->environment === 'test') {
+			yield new DAMADoctrineTestBundle();
+		}
 	}
 
 	public function getProjectDir(): string
@@ -89,13 +94,13 @@ final class App extends Application
 
 	private readonly Console $console;
 
-	public function __construct(array $settings)
+	public function __construct(private readonly array $settings, string $environment = 'prod')
 	{
 		$_SERVER['SHOP_FOLDER'] = $settings['folder'];
 		$_SERVER['SHOP_DATABASE'] = FenceShop::urlOf($settings['database']);
 		$_SERVER['SHOP_REDIS'] = $settings['redis'];
 		$_SERVER['SHOP_TTL'] = (string) $settings['ttl'];
-		$kernel = new Kernel('prod', false);
+		$kernel = new Kernel($environment, false);
 		$kernel->boot();
 		$this->services = $kernel->getContainer();
 		$this->checkout = $this->services->get(Checkout::class);
@@ -122,6 +127,28 @@ final class App extends Application
 	public function work(): void
 	{
 		$this->console->run(new StringInput('messenger:consume async --limit=1 --time-limit=1 --sleep=0.1 --quiet'));
+	}
+
+	/** Makes the call inside the transaction that DAMA's bundle puts around a test. */
+	public function inTest(string $method, mixed ...$arguments): mixed
+	{
+		StaticDriver::setKeepStaticConnections(true);
+		StaticDriver::beginTransaction();
+		try {
+			return (new self($this->settings, 'test'))->$method(...$arguments);
+		} finally {
+			StaticDriver::rollBack();
+		}
+	}
+
+	protected function rollBackAfter(Closure $work): mixed
+	{
+		$this->services->get('doctrine')->getConnection()->beginTransaction();
+		try {
+			return $work();
+		} finally {
+			$this->services->get('doctrine')->getConnection()->rollBack();
+		}
 	}
 
 	protected function locked(string $name, Closure $work, ?array $id = null): void

@@ -19,6 +19,11 @@ trait Queries
 		$this->fenced->run($names, fn (MessageLock $lock) => $lock->once($id, $work));
 	}
 
+	private function inTransaction(): bool
+	{
+		return $this->db->isTransactionActive() || !$this->db->isAutoCommit();
+	}
+
 	private function select(string $sql, int|string ...$values): array
 	{
 		return $this->db->fetchAllAssociative($sql, $values);
