@@ -16,6 +16,9 @@ $own = fn (string $subject, string $names = ''): Certificate
 $chain = $stranger->issue('IP:127.0.0.1');
 file_put_contents($chain->cert, file_get_contents($stranger->file), FILE_APPEND);
 
+// Without allow_self_signed, the extension refuses a certificate whose name ends with a dot, as a "hostname
+// mismatch". With the polyfill, PHP refuses most certificates if the DSN's host ends with a dot, unless peer_name
+// leaves it out.
 // The certificate, the names for which it is accepted, and those for which it is refused. * is verify_peer_name=0.
 $ip = '127.0.0.1';
 $table = [

@@ -102,6 +102,10 @@ final class Excuses
 		if ($this->hasRead && $this->outcome->atClaim !== null && str_contains($text, 'database is locked')) {
 			$this->add(Excuse::OldSnapshot);
 		}
+		// PostgreSQL answers 25006 if a job has switched the schema or caught an error inside a READ ONLY
+		// transaction, because redislock can neither record nor check its fencing token there. The job can avoid that
+		// by switching before the transaction and letting errors propagate, or by wrapping the transaction in
+		// Unfenced::run().
 		$isReadOnly = str_contains($text, '[25006]');
 		$hasNoClaim = ($this->hasSwitchedSchema && ($isReadOnly || str_contains($text, 'recorded is missing')))
 			|| (($this->outcome->isInCallersTransaction || $this->hasTriedToWrite) && $isReadOnly);

@@ -107,6 +107,7 @@ final class Diagnosis
 	private function proxy(PDO $pdo, Dialect $dialect): array
 	{
 		// Pgpool-II may have chosen the primary for this session, and a replica for the next.
+		// Without that proxy, PostgreSQL logs our question as a syntax error at PGPOOL, which does no harm.
 		if (!$dialect->route($pdo)->readsReplica && !$dialect->isOnInProxy($pdo, 'load_balance_mode')) {
 			return [];
 		}
