@@ -15,6 +15,9 @@ require __DIR__ . '/../include/fault_proxy.inc';
 require __DIR__ . '/../include/sentinel.inc';
 require __DIR__ . '/../quorum/quorum.inc';
 
+// This release cannot ask for new credentials. If the old ones have expired and the connection has closed, the lock of
+// a job that throws or exits inside synchronized() therefore stays until it expires.
+
 final class Deployment
 {
 	public int $asked = 0;

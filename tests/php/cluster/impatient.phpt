@@ -26,6 +26,8 @@ $lock = $client->lock($name, 3600.0);
 check($lock->acquire() > 0, 'the slot has moved');
 
 // A planned failover closes the connections of waiters, although nothing has failed.
+// Redis 6.2 before 6.2.8 then leaves the old master paused for 10 seconds, which delays releases that do not wait for
+// a reply, such as automatic ones. CLIENT UNPAUSE ends that, once the old master shows role:slave.
 $waiter = new Worker(<<<'PHP'
 	$lock = (new RedisLock\Client($argument[0], $argument[1], timeout: 3000.0, retryFor: 0.0))->lock($argument[2]);
 	tell($lock->acquire(3000.0) > 0 && $lock->release());

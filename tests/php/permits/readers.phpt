@@ -8,6 +8,8 @@ redislock
 <?php
 require __DIR__ . '/permits.inc';
 
+// No writer waits here. If one has just given up waiting when downgrade() is called, Redis still counts it as
+// waiting, and can keep new readers out for about 1.2 seconds.
 $client = client();
 [$lock, $other] = [$client->lock('job', 60.0), $client->lock('job', 60.0)];
 $seen = $lock->synchronizedRead(fn (int $fence, RedisLock $given) => [

@@ -7,6 +7,8 @@ redislock
 
 require __DIR__ . '/../include/process.inc';
 
+// A set is acquired in batches, so its TTL must be longer than four round trips to Redis. Otherwise, acquire() throws
+// a LostException.
 $client = client();
 $fences = fn (string ...$names) => array_map(fn (string $name) => $client->inspect($name)['fence'], $names);
 $awaited = fn (string $name) => redis()->must('EXISTS', side_key(lock_key($name), 'wait')) === 1;

@@ -17,7 +17,7 @@ $name = function (RedisServer $master) use ($sentinel): void {
 };
 $user = ['user' => ['app', 'on', '>pw', '~*', '+@all', '-@dangerous', '-@connection']];
 if (redis_is_before('6.2.2')) {
-	// As docs/operations/redis-setup.md says.
+	// redislock needs HELLO to tell a writable replica from the master, and these versions want a permission for it.
 	$user['user'][] = '+hello';
 }
 $old = RedisServer::start($user + ['replica-read-only' => 'no'], tcp: true);

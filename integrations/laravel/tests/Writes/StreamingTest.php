@@ -14,7 +14,14 @@ use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 use RedisLock\Pdo\FenceGuard;
 
-/** PostgreSQL only streams since PHP 8.5. On an older PHP, these programs run with buffered results. */
+/**
+ * A fenced job's reads still stream if PDO::ATTR_PREFETCH is 0. PostgreSQL only streams since PHP 8.5. On an older
+ * PHP, these programs run with buffered results.
+ *
+ * Set that attribute when the connection is opened, because PHP 8.5.9 can crash if it is set later or for a single
+ * statement. https://github.com/php/php-src/pull/23065 fixes that. If prepares are emulated or disabled, as they are
+ * by default in Doctrine, streaming always needs a PHP with that fix, even without redislock.
+ */
 final class StreamingTest extends DatabaseTestCase
 {
 	private const READ = 'SELECT generate_series(1, 3) AS id';

@@ -20,7 +20,12 @@ use RedisLock\Pdo\Writes\FencedConnection;
 use RedisLock\Pdo\Writes\FenceTable;
 use RedisLock\Pdo\Writes\Scope;
 
-/** Settings and proxies that change what our own statements mean. */
+/**
+ * Settings and proxies that change what our own statements mean.
+ *
+ * Vitess and PlanetScale are not among them. Fencing would need SELECT ... INTO @variable there, and the fence
+ * table's row would have to be in the same shard and transaction as the data.
+ */
 final class MySqlSettingsTest extends TestCase
 {
 	/** MySQL has no sequences, but the job is rejected before it finds that out. */
