@@ -111,6 +111,11 @@ final class CacheParityTest extends ParityTestCase
 		});
 	}
 
+	/**
+	 * On both drivers, a funnel "mail-api" with five slots takes the locks "mail-api1" to "mail-api5", so an
+	 * application must keep those names free. Our funnel serves its waiters in order, except on a quorum, or through
+	 * memo(), tags() or a failover store.
+	 */
 	#[Group('since-12')]
 	public function testFunnels(): void
 	{

@@ -78,6 +78,10 @@ final class LostLockTest extends QueueTestCase
 		$this->assertSame([0, 1], [$this->jobsInQueue(), DB::table('failed_jobs')->count()]);
 	}
 
+	/**
+	 * If the job has no attempts left, Laravel calls its failed() method before the worker exits. Only the database,
+	 * Redis and mail connections have been reset at that point, so other long-lived clients may be broken.
+	 */
 	#[TestWith(['raw clients', 'redis', 'predis'])]
 	#[TestWith(['raw clients', 'redis', 'phpredis'])]
 	#[TestWith(['raw clients', 'database', 'predis'])]

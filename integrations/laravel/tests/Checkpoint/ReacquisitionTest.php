@@ -166,6 +166,10 @@ final class ReacquisitionTest extends RunTestCase
 		Http::assertSentCount(3);
 	}
 
+	/**
+	 * A job that has lost its slot of atMost() goes on if another slot is free. While Redis is down, it only goes on if
+	 * another lock fences its writes.
+	 */
 	public function testASlotOfAtMostOnlyOutlastsAnOutageInFencedWork(): void
 	{
 		$this->useDatabase('sqlite');

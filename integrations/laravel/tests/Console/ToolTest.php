@@ -11,7 +11,11 @@ use RedisLock\Laravel\Console\ToolCommand;
 use RedisLock\Laravel\Tests\Support\ApplicationTestCase;
 use RedisLock\Laravel\Tests\Support\Process;
 
-/** How `artisan redislock` runs the CLI. */
+/**
+ * How `artisan redislock` runs the CLI.
+ *
+ * Only doctor gets the timeouts of config/redislock.php. The tool's other commands use those of php.ini.
+ */
 final class ToolTest extends ApplicationTestCase
 {
 	/** Without a size, the console itself would need proc_open(). */

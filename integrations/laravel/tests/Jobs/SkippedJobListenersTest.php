@@ -93,6 +93,10 @@ final class SkippedJobListenersTest extends ContendedQueueTestCase
 		});
 	}
 
+	/**
+	 * The event prepares its job for the queue. A listener that queues a job of its own must therefore pass it the
+	 * whole event, because $event->job alone either cannot be serialized or loses its encryption.
+	 */
 	#[TestWith(['a job'])]
 	#[TestWith(['a job', true])]
 	#[TestWith(['a job without a trait'])]

@@ -153,6 +153,7 @@ final class RunInApplicationTest extends RunTestCase
 		$this->assertCounters(1, 1);
 	}
 
+	/** run() releases its lock, and does not commit that transaction. */
 	public function testATransactionThatTheCallbackLeftOpenIsStillChecked(): void
 	{
 		self::fenced(static function (): void {

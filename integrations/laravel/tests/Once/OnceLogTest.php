@@ -16,7 +16,12 @@ use RedisLock\Laravel\Tests\Support\LogLines;
 use RedisLock\Pdo\Unfenced;
 use RuntimeException;
 
-/** What once() logs, under a lock and without one. */
+/**
+ * What once() logs, under a lock and without one.
+ *
+ * The writes of log channels, Telescope, Pulse and the common audit packages are exempt from the check for writes on
+ * another connection. A retry repeats them.
+ */
 final class OnceLogTest extends DatabaseTestCase
 {
 	private function runOnce(bool $isFenced, string $id, Closure $work): ?bool

@@ -116,6 +116,12 @@ final class OnceRecipesTest extends DatabaseTestCase
 		$this->assertSame([2, [750]], [$saves, $this->column('SELECT cents FROM accounts')]);
 	}
 
+	/**
+	 * On PostgreSQL, the callback of once() cannot set the isolation level, because the ID has already been written.
+	 * The application begins the outermost transaction itself, with SET TRANSACTION as its first statement. It wraps
+	 * that transaction in retry(), because the attempts of DB::transaction() do not retry a serialization failure from
+	 * a nested transaction.
+	 */
 	public function testASerializationFailureRepeatsTheWholeTransaction(): void
 	{
 		$this->useDatabase('pgsql');

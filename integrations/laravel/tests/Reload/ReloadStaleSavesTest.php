@@ -24,7 +24,12 @@ use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
 use RedisLock\Laravel\Tests\Support\DatabaseTestCase;
 
-/** Fenced code saves a model that it has not read under its lock. */
+/**
+ * Fenced code saves a model that it has not read under its lock.
+ *
+ * A save can be refused with "was read before the lock" although nobody else has changed the row. The cause is then a
+ * trigger, a stored procedure, the application's own earlier query, or an earlier save that was rolled back.
+ */
 final class ReloadStaleSavesTest extends DatabaseTestCase
 {
 	#[TestWith(['sqlite'])]

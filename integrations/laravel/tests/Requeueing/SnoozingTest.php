@@ -530,6 +530,10 @@ final class SnoozingTest extends ContendedQueueTestCase
 		}
 	}
 
+	/**
+	 * On a database queue, hundreds of waiting jobs can hold up the newer ones. They do not if they all wait for one
+	 * lock, and have neither retryUntil() nor a requeueFor() of less than a day.
+	 */
 	#[TestWith(['retryUntil()'])]
 	#[TestWith(['requeueFor()'])]
 	public function testAJobWithADeadlineStaysAheadOfABacklog($case): void

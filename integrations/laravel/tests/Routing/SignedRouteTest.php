@@ -38,6 +38,11 @@ final class SignedRouteTest extends RouteTestCase
 		$this->assertCounters(1, 0);
 	}
 
+	/**
+	 * The route checks a signature before the lock too. If later middleware changes the signing key or the URL, a valid
+	 * link fails that check, and gets a 403 response while the lock is unavailable. The application avoids that by
+	 * moving such middleware before the lock.
+	 */
 	#[TestWith([false])]
 	#[TestWith([true])]
 	public function testAStrangerIsNotToldThatTheLockIsUnavailable(bool $hasOwnMiddleware): void

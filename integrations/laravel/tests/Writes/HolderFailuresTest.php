@@ -83,6 +83,10 @@ final class HolderFailuresTest extends DatabaseTestCase
 		$this->assertSame([2, 1], [$attempts, $this->database->committed()]);
 	}
 
+	/**
+	 * DB::transaction() throws the same exception if it has several attempts, and the repeated callback calls
+	 * DB::rollBack(). Such a callback has to throw instead.
+	 */
 	#[TestWith(['by itself'])]
 	#[TestWith(['after a commit on the PDO object'])]
 	#[TestWith(['with a listener'])]

@@ -43,6 +43,7 @@ final class ListedConnectionsTest extends DatabaseTestCase
 		$this->assertSame($replica, DB::getReadPdo());
 	}
 
+	/** Listing "main" also fences "main::write" and "main::direct". Reads on "main::read" still go to the replica. */
 	#[Group('since-13')]
 	#[TestWith([['main']])]
 	#[TestWith([['main::direct']])]
