@@ -7,6 +7,10 @@ namespace RedisLock\Pdo\Table;
  * The flag of an ID that was committed although its work may be unfinished. This is stored data. It replaces the nonce
  * in the "checks" column. The value -4 is taken by RecordedId.
  *
+ * The Laravel package sets it if the callback releases or fails its job, if work that the callback has scheduled for
+ * after the commit throws, or if an exception in the callback becomes a response. It also sets it if the callback
+ * throws after a write on another connection, because that write stays, and a retry would repeat it.
+ *
  * @internal
  */
 enum Unfinished: int

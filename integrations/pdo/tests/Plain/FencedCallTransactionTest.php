@@ -98,6 +98,10 @@ final class FencedCallTransactionTest extends FencedCallTestCase
 		$this->assertUsableWith(3);
 	}
 
+	/**
+	 * A library such as dibi expects an error code rather than an exception. In the callback, its users therefore get
+	 * the driver's exception where they would normally get the library's.
+	 */
 	#[DataProviderExternal(Server::class, 'all')]
 	public function testAFailedStatementRollsBackInEveryErrorMode(string $driver): void
 	{

@@ -47,6 +47,10 @@ final class RolesTest extends TestCase
 		unset($this->owner);
 	}
 
+	/**
+	 * A job may switch to a role that has no rights to the fence table. It must switch back, though, or the worker's
+	 * next fenced jobs fail, because a job needs those rights in the role with which it starts.
+	 */
 	#[TestWith(['no rights'])]
 	#[TestWith(['row-level security'])]
 	#[TestWith(['a schema of its own'])]

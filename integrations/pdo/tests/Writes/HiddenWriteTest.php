@@ -13,7 +13,12 @@ use RedisLock\Pdo\Tests\Support\Failures;
 use RedisLock\Pdo\Tests\Support\Job;
 use RedisLock\Pdo\Tests\Support\Server;
 
-/** A write must be checked when it commits, even if its statement or the end of a transaction is hard to see. */
+/**
+ * A write must be checked when it commits, even if its statement or the end of a transaction is hard to see.
+ *
+ * A harmless call such as setval() counts as a write too. A job that has lost its lock can only make it inside
+ * Unfenced::run().
+ */
 final class HiddenWriteTest extends TestCase
 {
 	use Failures;
