@@ -77,6 +77,10 @@ final class DropInTest extends TestCase
 		$writer->wait();
 	}
 
+	/**
+	 * This only holds for the limiters of framework.rate_limiter. One that the application builds itself needs a Client
+	 * with fenceRetention: 0, so that the keys with the last fencing tokens do not pile up.
+	 */
 	#[TestWith([false])]
 	#[TestWith([true])]
 	public function testARateLimiterLeavesNoKeyForADay(bool $ownClient): void

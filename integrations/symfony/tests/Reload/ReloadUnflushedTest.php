@@ -86,6 +86,11 @@ final class ReloadUnflushedTest extends FenceTestCase
 		$this->assertSame([2, 1], $this->app->handle($books->getKeys(...)));
 	}
 
+	/**
+	 * A property that a postLoad listener has rewritten can look like an unflushed change, and so cause an
+	 * OptimisticLockException for an entity that the application has not changed. The listener avoids that by
+	 * registering its value as Doctrine's original data.
+	 */
 	public function testATranslatingListenerDoesNotEraseAnUnflushedChange(): void
 	{
 		$this->app->entities->getEventManager()->addEventListener('postLoad', new class {

@@ -60,6 +60,10 @@ final class MessageTextsTest extends WakeTestCase
 		}
 	}
 
+	/**
+	 * We only mend the name in our own stamp. The JSON serializer refuses an application's LockStamp whose name is not
+	 * valid UTF-8, so an application that shortens a name has to use mb_strcut().
+	 */
 	public function testAKeptLockCanMoveOnToATransportThatUsesJson(): void
 	{
 		$app = $this->start('sqlite');
