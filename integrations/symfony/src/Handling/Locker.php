@@ -161,7 +161,12 @@ final class Locker
 		float $wait,
 		bool $mayTakeTurn,
 	): bool {
-		if ($this->allLocks($dispatch, $required, $work, INF)->take($wait) === null) {
+		$all = $this->allLocks($dispatch, $required, $work, INF);
+		// Take the locks of run() in order, because the bus's transaction keeps each lock until its commit anyway.
+		if ($work->envelope === null && $dispatch->isInTransactionOfBus()) {
+			return $all->takeInOrder($wait) === null;
+		}
+		if ($all->take($wait) === null) {
 			return true;
 		}
 		if ($work->envelope === null) {

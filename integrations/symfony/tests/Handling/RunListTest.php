@@ -76,6 +76,23 @@ final class RunListTest extends FenceTestCase
 		$this->assertSame([['', 0], [11, 11]], [$outcome, $this->app->counters()]);
 	}
 
+	/** Otherwise, two locks that others hold in turn may never be free at once. */
+	public function testUnderATransactionOfTheBusItKeepsEachLockWhileItWaitsForTheNext(): void
+	{
+		$client = $this->start('pgsql', ['middleware' => ['doctrine_transaction']]);
+		$rival = $client->lock('b', 600);
+		$rival->acquire();
+		$end = self::worker('b,a', '1', 'bus');
+		try {
+			Eventually::true('the worker waits', static fn (): bool => $client->inspect('b')['waiters']);
+			$this->assertTrue($client->inspect('a')['held']);
+		} finally {
+			$rival->release();
+			$outcome = $end();
+		}
+		$this->assertSame([['', 0], [1, 1]], [$outcome, $this->app->counters()]);
+	}
+
 	public function testACollectionIsAListOfNames(): void
 	{
 		$this->start();
