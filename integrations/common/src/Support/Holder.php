@@ -60,6 +60,12 @@ final class Holder implements Stringable
 		);
 	}
 
+	/** Whether the same work holds both locks. The times may differ, because the work takes one lock after another. */
+	public function isSameAs(?self $other): bool
+	{
+		return $this->label === $other?->label && $this->pid === $other->pid && $this->host === $other->host;
+	}
+
 	public function __toString(): string
 	{
 		return ltrim(sprintf(

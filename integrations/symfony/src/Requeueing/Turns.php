@@ -128,7 +128,7 @@ final class Turns
 		foreach ($states as $name => $state) {
 			// One holder releases all its locks together.
 			$isContended = $state['held']
-				? $holder === null || $holder != Holder::of($state)
+				? $holder === null || !$holder->isSameAs(Holder::of($state))
 				: (new SnoozedFlag($client, SnoozingSerializer::tag("$name")))->isSet();
 			if ($isContended) {
 				return "$name";

@@ -129,6 +129,22 @@ final class WakeListTest extends WakeTestCase
 		$this->assertSame(isset($labels['a']), $client->inspect('a')['held']);
 	}
 
+	public function testAHolderThatTookItsLocksInDifferentSecondsIsOneRival(): void
+	{
+		$app = $this->start('sqlite', 'in-memory');
+		$client = $app->service(Client::class);
+		$a = $client->lock('a', 120, label: 'one');
+		$b = $client->lock('b', 120, label: 'one');
+		$a->acquire();
+		$client->advance(1.5);
+		$b->acquire();
+		$since = static fn (string $name): int => (int) $client->inspect($name, details: true)['details']['since'];
+		$this->assertNotSame($since('a'), $since('b'));
+		$before = $b->remaining();
+		self::deliver($app);
+		$this->assertSame([0, []], [(int) round($before - $b->remaining()), $app->probe->handled]);
+	}
+
 	/** Otherwise, two locks whose holders each take more than two seconds would starve the message. */
 	#[TestWith([2, 2])]
 	#[TestWith([4, 8])]
