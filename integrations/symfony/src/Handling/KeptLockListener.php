@@ -52,23 +52,34 @@ final class KeptLockListener implements EventSubscriberInterface
 		$envelope = $event->getEnvelope();
 		$message = $envelope->getMessage();
 		$delay = ($envelope->last(DelayStamp::class)?->getDelay() ?? 0) / 1000;
-		$failure = null;
+		$hasFailed = false;
 		foreach ($this->keptLocks->remove($message) as $held) {
-			$failure = $this->keep($held, $message, $delay, $failure);
+			if ($hasFailed) {
+				$this->keepWithoutRenewal($held, $message);
+			} else {
+				$hasFailed = !$this->keep($held, $message, $delay);
+			}
 		}
 	}
 
-	/**
-	 * @param Throwable|null $earlier why another lock of the message was not renewed. Do not wait for Redis again then
-	 * @return Throwable|null why this lock was not renewed
-	 */
-	private function keep(HeldLock $held, object $message, float|int $until, ?Throwable $earlier): ?Throwable
+	/** Skips the renewal after a failure, because each further lock would wait for Redis again. */
+	private function keepWithoutRenewal(HeldLock $held, object $message): void
+	{
+		if ($held->mutex->isHeld()) {
+			$held->mutex->detach();
+		}
+		$this->logger?->warning(
+			'Message {class}: lock "{lock}" was not renewed for the retry, because the renewal of another lock has '
+				. 'failed. It expires with its TTL.',
+			['class' => $message::class, 'lock' => Printable::text($held->lock->name)],
+		);
+	}
+
+	/** @return bool false if Redis has failed */
+	private function keep(HeldLock $held, object $message, float|int $until): bool
 	{
 		$context = ['class' => $message::class, 'lock' => Printable::text($held->lock->name), 'delay_s' => $until];
 		try {
-			if ($earlier !== null) {
-				throw $earlier;
-			}
 			$kept = $held->renew(min(RedisLock::MAX_TTL, $until + max($held->ttl, self::LATE)));
 			// No longer this process's: its end must not give it back.
 			$held->mutex->isHeld() && $held->mutex->detach();
@@ -78,12 +89,12 @@ final class KeptLockListener implements EventSubscriberInterface
 				'Message {class}: the lease of lock "{lock}" could not be renewed for the retry in {delay_s} s: {problem}',
 				$context + ['problem' => Printable::text($failure->getMessage()), 'exception' => $failure],
 			);
-			return $failure;
+			return false;
 		}
 		$this->logger?->info($kept
 			? 'Message {class}: lock "{lock}" is kept for the retry in {delay_s} s.'
 			: 'Message {class}: lock "{lock}" was lost before the retry.', $context);
-		return null;
+		return true;
 	}
 
 	public function afterRetry(WorkerMessageFailedEvent $event): void

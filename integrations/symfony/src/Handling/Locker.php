@@ -326,7 +326,9 @@ final class Locker
 			);
 			return;
 		}
-		if ($released) {
+		if ($released && $held->hasFailed === null) {
+			$this->logger?->debug($held->reword('Message {class}: lock "{lock}" was released unused.'), $context);
+		} elseif ($released) {
 			$this->logger?->info(
 				$held->reword('Message {class}: lock "{lock}" waited {wait_ms} ms, held {hold_ms} ms, fence {fence}.'),
 				$context,

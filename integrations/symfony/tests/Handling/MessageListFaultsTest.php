@@ -46,6 +46,10 @@ final class MessageListFaultsTest extends FenceTestCase
 		$lines = array_filter($app->service('logger')->lines, $isAboutLock);
 		$failures = array_column(array_column($lines, 'context'), 'exception');
 		$this->assertCount(1, array_unique(array_map(spl_object_id(...), $failures)));
+		if ($keeps) {
+			$skipped = $app->service('logger')->first('was not renewed for the retry');
+			$this->assertSame([1, 'a'], [count($lines), $skipped['context']['lock'] ?? null]);
+		}
 	}
 
 	#[TestWith(['job:a'])]
