@@ -91,7 +91,9 @@ final class IgnoredOptions
 				'option-ignored',
 				"a LockStamp has one name, so it cannot replace the list in #[Locked] of $class",
 				'Dispatch the message without the stamp, and put its name and options into the attribute. If such '
-					. 'messages are already queued, let them finish before you give their class a list.',
+					. 'messages are already queued, the workers requeue them until you remove their stamp. Add a '
+					. 'middleware that calls $envelope->withoutAll(LockStamp::class) for this class, and list '
+					. 'redislock.messenger_middleware after it. The messages then take the locks of the list.',
 			)]);
 		}
 	}
