@@ -17,6 +17,7 @@ use RedisLock\Symfony\Messenger\MessageLock;
 use RedisLock\Symfony\Messenger\RequeuedStamp;
 use RedisLock\Symfony\Tests\Fence\App\Entity\Counter;
 use RedisLock\Symfony\Tests\Fence\App\ListWork;
+use RedisLock\Symfony\Tests\Fence\App\OtherBatchWork;
 use RedisLock\Symfony\Tests\Fence\App\Work;
 use RedisLock\Symfony\Tests\Fence\FenceTestCase;
 use RedisLock\Symfony\Tests\Fence\Shop;
@@ -109,6 +110,42 @@ final class MessageListOptionsTest extends FenceTestCase
 		$this->assertSame([[['a', 'b'], ['b', 'c']], [], 0], [$seen, $this->held(), $this->queued()]);
 	}
 
+	public function testEachBatchThatHoldsOneOfItsLocksIsProcessedBeforeIt(): void
+	{
+		$this->start();
+		$seen = [];
+		$note = static function () use (&$seen): void {
+			$seen[] = 'batch';
+		};
+		$this->app->queue(new BatchedList(new Work($note), ['a']));
+		$this->app->queue(new OtherBatchWork(new Work($note)), Shop::stamp('b'));
+		$this->app->queue(new ListWork(static function () use (&$seen): void {
+			$seen[] = 'list';
+		}));
+		$this->app->consume();
+		$this->assertSame([['batch', 'batch', 'list'], [], 0], [$seen, $this->held(), $this->queued()]);
+		$this->assertNull($this->app->service('logger')->first('was requeued'));
+	}
+
+	public function testABatchReleasesTheFirstLockLast(): void
+	{
+		$this->start();
+		$this->app->queue(new BatchedList(new Work(), ['a', 'b', 'c']));
+		$this->app->consume();
+		$this->assertSame(['c', 'b', 'a'], $this->loggedAsUsed());
+	}
+
+	public function testALockThatWasOnlyTriedIsNotLoggedAsUsed(): void
+	{
+		$this->start();
+		$rival = $this->hold('b');
+		$this->deliver(new ListWork());
+		$this->assertSame([], $this->loggedAsUsed());
+		$rival->release();
+		$this->deliver(new ListWork());
+		$this->assertSame(['b', 'a'], $this->loggedAsUsed());
+	}
+
 	public function testABatchIsFencedByEachLockOfEachMessage(): void
 	{
 		$this->start(['retries' => 0]);
@@ -190,6 +227,33 @@ final class MessageListOptionsTest extends FenceTestCase
 		$this->start();
 		$envelope = $this->deliver(new ListWork($this->fail(...)), new LockStamp('a', ttl: 3600));
 		$this->assertSame([true, 1], [$envelope->last(RequeuedStamp::class) !== null, $this->queued()]);
+		$line = $this->app->service('logger')->first('cannot be handled under its lock');
+		$this->assertStringContainsString('withoutAll(LockStamp::class)', $line['context']['problem']);
+	}
+
+	public function testSuchAMessageRunsUnderItsListOnceAMiddlewareRemovesTheStamp(): void
+	{
+		$this->start(['middleware' => ['outer', 'redislock.messenger_middleware']]);
+		$this->app->service('outer')->around = static fn (Envelope $envelope, Closure $next) =>
+			$next($envelope->withoutAll(LockStamp::class));
+		$seen = null;
+		$this->deliver(new ListWork(function () use (&$seen): void {
+			$seen = $this->held();
+		}), new LockStamp('a', ttl: 3600));
+		$this->assertSame([['a', 'b'], 0], [$seen, $this->queued()]);
+	}
+
+	public function testALockStampRefusesAnArrayWithTheRemedy(): void
+	{
+		$this->expectExceptionMessage('list their names in #[Locked]');
+		new LockStamp(['a']);
+	}
+
+	private function loggedAsUsed(): array
+	{
+		$isUse = static fn (array $line): bool => str_contains($line['message'], 'held {hold_ms} ms');
+		$lines = array_filter($this->app->service('logger')->lines, $isUse);
+		return array_column(array_column($lines, 'context'), 'lock');
 	}
 
 	private function start(array $settings = []): Client
