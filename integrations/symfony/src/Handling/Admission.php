@@ -57,7 +57,7 @@ final class Admission
 		$required = $required->only($dispatch->busyLock());
 		$holder = Holder::find(($this->client)(), LockName::fit($required->name));
 		$context = self::context($required, $envelope, $holder);
-		// A sync:// transport would handle it again at once, deeper and deeper.
+		// Only requeue a worker's message, because sync:// would handle the copy at once, in an endless recursion.
 		$canRequeue = $envelope->last(ReceivedStamp::class) !== null
 			&& $envelope->last(ConsumedByWorkerStamp::class) !== null;
 		if ($required->dropIfHeld && !($canRequeue && MessageLabel::mayBe($envelope, $holder))) {
@@ -95,7 +95,7 @@ final class Admission
 		return $envelope->with(new RequeuedStamp($required->name, $delay));
 	}
 
-	/** @return ScheduledRun|null null: the message is no scheduled run that may have to wait for its lock */
+	/** @return ScheduledRun|null null: the message is not a scheduled run, or it never waits for its lock */
 	public function beginScheduledRun(Requirement $required, Envelope $envelope): ?ScheduledRun
 	{
 		return $this->isScheduledRun($envelope) && !$required->dropIfHeld
@@ -104,7 +104,8 @@ final class Admission
 	}
 
 	/**
-	 * Keeps a Doctrine row from waiting for the lock of its own earlier delivery. It would then run a second time.
+	 * Keeps a Doctrine row from waiting for the lock of its own earlier delivery. The message would run a second time
+	 * after that wait.
 	 *
 	 * @return Envelope|null null: the message may wait
 	 */
@@ -138,7 +139,10 @@ final class Admission
 		return $envelope->with(new RequeuedStamp($lock, $delay));
 	}
 
-	/** A synchronous message has not run. Its deduplication lock would make Symfony drop the sender's next attempt. */
+	/**
+	 * Releases the deduplication lock of a synchronous message that has not run. Otherwise, Symfony would drop the
+	 * sender's next attempt as a duplicate.
+	 */
 	public function allowDuplicates(Envelope $envelope): void
 	{
 		$stamp = $envelope->last(DeduplicateStamp::class);
@@ -148,8 +152,9 @@ final class Admission
 	}
 
 	/**
-	 * A message that meets its own earlier delivery is copied once, which frees this worker if the holder was killed.
-	 * If the handler is just slow, each copy would be copied in its turn, so the first copy waits instead.
+	 * Allows only one requeued copy of a message whose own earlier delivery holds the lock. That copy frees this worker
+	 * if the holder was killed. If the holder is just slow, each copy would be copied again, so the first copy waits
+	 * for the lock instead.
 	 *
 	 * @throws UnsendableException
 	 */

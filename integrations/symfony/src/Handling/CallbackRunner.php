@@ -24,7 +24,7 @@ use Symfony\Component\Messenger\Middleware\MiddlewareInterface;
 use Throwable;
 
 /**
- * Has Locker run a callback of Fenced::run(). A callback has no queue, so it fails if it does not get its lock.
+ * Runs a callback of Fenced::run() through Locker. A callback has no queue, so it fails if its lock stays busy.
  *
  * @internal
  */
@@ -50,20 +50,24 @@ final class CallbackRunner
 	{
 		$required = $this->requirements->requirement(array_values($names), $options);
 		$result = null;
-		// The result bypasses Locker, which would take a returned envelope for that of its message.
+		// Keep the result away from Locker, which would mistake a returned envelope for the envelope of a handled
+		// message.
 		$handler = static function (Dispatch $dispatch) use ($callback, &$result): void {
 			$result = $callback($dispatch->listedLocks());
 		};
 		$steps = fn (Dispatch $in) => $this->lock($in, $required, Work::ofCallback($callback, $label), $handler);
 		$this->deferMessagesOf(function () use ($steps): void {
-			// For the handler or the callback that calls run(), if there is one.
+			// Check the locks of the handler or callback that has called run(), if there is one.
 			$this->checkpoints->beforeDispatch();
 			$this->dispatches->run(null, false, $steps);
 		}, $label);
 		return $result;
 	}
 
-	/** Deferred messages must wait for the release, and dispatch_after_current_bus only wraps a middleware. */
+	/**
+	 * Holds deferred messages back until the lock is released. It runs the work as a middleware, because
+	 * dispatch_after_current_bus can only wrap a middleware.
+	 */
 	private function deferMessagesOf(Closure $run, string $label): void
 	{
 		if ($this->afterCurrentBus === null) {
@@ -90,7 +94,8 @@ final class CallbackRunner
 			try {
 				throw $problem;
 			} finally {
-				// Its trace may hold the closure above, and that circle would keep a connection open.
+				// Clear the variable, because the exception's trace may hold the closure above. That reference cycle
+				// would keep a connection open.
 				$problem = null;
 			}
 		}

@@ -26,7 +26,8 @@ use WeakMap;
 use WeakReference;
 
 /**
- * Has Locker run the rest of the bus under the lock of a message, and has Admission decide about one without it.
+ * Delivers a message that needs a lock. If the message gets the lock, Locker runs the rest of the bus. Otherwise,
+ * Admission decides what happens to the message.
  *
  * @internal
  */
@@ -61,7 +62,10 @@ final class Delivery
 		);
 	}
 
-	/** @param bool $isBehindMiddleware middleware of the application has begun, and so ends after a requeue */
+	/**
+	 * @param bool $isBehindMiddleware a middleware of the application is already running, and only finishes after a
+	 *        requeue
+	 */
 	public function run(
 		Dispatch $dispatch,
 		Requirement $required,
@@ -88,7 +92,10 @@ final class Delivery
 		}
 	}
 
-	/** A flush, or a message without a lock, can set off a batch of fenced messages. */
+	/**
+	 * Runs the rest of the bus, fenced if a batch is waiting. Even a flush or a message without a lock can set off a
+	 * batch of fenced messages.
+	 */
 	public function passOn(Dispatch $dispatch, Envelope $envelope, StackInterface $stack): Envelope
 	{
 		return $this->writes?->hasBatches()
@@ -115,7 +122,7 @@ final class Delivery
 		} catch (Throwable $failure) {
 			return $this->postpone($dispatch, $required, $envelope, $failure);
 		}
-		// Of no use any more: it would only grow with each retry.
+		// Remove the stamps of kept locks, because they have been used, and would pile up with each retry.
 		$envelope = $envelope->withoutAll(KeptLockStamp::class);
 		if (!$isHeld) {
 			$this->admission->allowDuplicates($envelope);
@@ -140,24 +147,29 @@ final class Delivery
 		float $wait,
 		bool $isWaitingRun,
 	): bool {
-		// It has the lock already if it was locked early, or if a middleware repeats the rest of the bus. After an
-		// early refusal, a second attempt would wait again, and come after the middleware's reads.
+		// Do not acquire again if the message was locked early, or if a middleware repeats the rest of the bus. Do not
+		// repeat a refused early attempt either: it would wait again, and take the lock after the middleware's reads.
 		if ($dispatch->confirmEarlyLock() || $dispatch->held() !== []) {
 			return $dispatch->held() !== [];
 		}
-		// Without a database, it does not matter what has run before the lock.
+		// Refuse a late lock only if there is a database, because a middleware cannot have read outdated rows
+		// otherwise.
 		if ($this->writes !== null && $dispatch->isTooLateFor($required)) {
 			$this->refuseLateLock($dispatch, $envelope);
 		}
 		$work = Work::ofMessage($envelope);
-		// The first attempt of a scheduled run must not wait, because it would repeat the run of another server.
+		// Allow no turn in the first attempt of a scheduled run. The holder may be another server that does the same
+		// run, and only the later attempts check for that after their wait.
 		$mayTakeTurn = count($required->names) > 1 && $work->isInWorker()
 			&& ($isWaitingRun || !$this->admission->isScheduledRun($envelope));
 		$acquire = fn (): bool => $this->locker->acquire($dispatch, $required, $work, $wait, $mayTakeTurn);
 		return Uninterrupted::run($acquire);
 	}
 
-	/** It only warns a handler whose own message Messenger would delete after the exception. */
+	/**
+	 * Throws because a middleware has chosen the lock too late. It only logs a warning if the exception would make
+	 * Messenger delete the message whose handler has dispatched this one.
+	 */
 	private function refuseLateLock(Dispatch $dispatch, Envelope $envelope): void
 	{
 		$problem = 'A middleware has chosen the lock or the transport of ' . get_debug_type($envelope->getMessage())
@@ -176,7 +188,7 @@ final class Delivery
 		return $this->admission->postpone($envelope, $required->name, $cause);
 	}
 
-	/** The worker keeps a message that it cannot requeue, and tries again. Failing could lose the message. */
+	/** Prepares another attempt for a message that cannot be requeued, because a failure could lose the message. */
 	private function prepareToWait(
 		Dispatch $dispatch,
 		Requirement $required,
@@ -184,12 +196,13 @@ final class Delivery
 		UnsendableException $unsendable,
 		bool $isFirst,
 	): void {
-		// This process cannot end the holder's work while it waits.
+		// Fail if the handler may have run, or if this process holds one of the locks, which it cannot release while it
+		// waits.
 		if ($dispatch->mayHaveRun() || array_filter($required->names, $this->dispatches->holds(...)) !== []) {
 			throw $unsendable->getPrevious() ?? $unsendable;
 		}
 		if (!$isFirst) {
-			// Pause, because an attempt that fails need not take any time.
+			// Pause to avoid a busy loop, because an attempt can fail at once.
 			sleep(1);
 			return;
 		}
@@ -221,7 +234,8 @@ final class Delivery
 	private function withLocks(Envelope $envelope, array $held, Requirement $required): Envelope
 	{
 		$others = $envelope->last(HandlerArgumentsStamp::class)?->getAdditionalArguments() ?? [];
-		// The retry of sync:// dispatches the envelope of the failed attempt, which still has that attempt's locks.
+		// Remove the locks of a failed attempt from the arguments, because sync:// retries with that attempt's
+		// envelope.
 		$message = WeakReference::create($envelope->getMessage());
 		while (($others[0] ?? null) instanceof MessageLock && ($this->messages[$others[0]] ?? null) === $message) {
 			array_shift($others);

@@ -9,7 +9,7 @@ use Throwable;
 
 /**
  * The attempt to lock a synchronous message before the middleware. A middleware may still queue the message or name
- * another lock, so a held lock or a failure counts only if the message is handled under this one.
+ * another lock, so the attempt's result only counts if the message is then handled under this lock.
  *
  * @internal
  */
@@ -29,7 +29,7 @@ final class EarlyLock
 	public function suits(object $message, ?Requirement $required): bool
 	{
 		if ($required === null) {
-			// A middleware may pass on a further message before its own.
+			// Keep the lock if this is a different message, which a middleware may pass on before the locked message.
 			return $message !== $this->message;
 		}
 		return $required->names === $this->required->names && $required == $this->required;

@@ -14,7 +14,7 @@ use Symfony\Component\Messenger\Middleware\StackMiddleware;
 /**
  * The rest of a bus, with a gate before each step that follows the sending. Only the gate moves the stack on.
  *
- * Messenger's own stack moves on with each next(). So a middleware that tries again without cloning it would resume
+ * Messenger's own stack moves on with each next(). So a middleware that retries without cloning that stack would resume
  * behind a LockGate that has refused the message.
  *
  * @internal

@@ -15,7 +15,8 @@ use Symfony\Component\Messenger\Stamp\HandledStamp;
 use Throwable;
 
 /**
- * Runs a handler and deals with the loss of its lock. It allows an interruption only if it can retire the worker.
+ * Runs a handler and deals with the loss of its lock. The handler may only be interrupted if the worker can be stopped
+ * afterwards.
  *
  * @internal
  */
@@ -36,7 +37,7 @@ final class HandlerGuard
 
 	/**
 	 * @template T
-	 * @param non-empty-array<HeldLock> $locks all those of the work
+	 * @param non-empty-array<HeldLock> $locks all locks of the work
 	 * @param Closure(): T $step the rest of the bus, or the callback
 	 * @return T
 	 */
@@ -47,7 +48,7 @@ final class HandlerGuard
 		$handled = null;
 		$problem = null;
 		$handler = static function () use ($step, &$handled): void {
-			// In a list, because the result may be null.
+			// Wrap the result in a list, because the result itself may be null.
 			$handled = [$step()];
 		};
 		try {
@@ -58,7 +59,8 @@ final class HandlerGuard
 
 		$held = self::findLost($locks);
 		$stopped = $held->lock->timesStopped() > 0;
-		// After a handler that has returned, the exception is guard()'s own, which does not know of rivals.
+		// Ignore the exception if the handler has returned. It then comes from guard(), which cannot tell whether there
+		// was a rival.
 		$lost = $stopped || ($handled === null && self::isLoss($problem))
 			|| (!$held->mutex->isHeld() && !$held->lock->mayGoOn());
 		if ($stopped || ($handled === null && ($lost || self::isRefusal($problem)))) {
@@ -119,14 +121,20 @@ final class HandlerGuard
 		return $locks[array_key_first($locks)];
 	}
 
-	/** An interruption can leave any state half changed. The worker still needs its connections to send the retry. */
+	/**
+	 * Stops the worker after this message, because an interruption can leave any state half changed. The worker still
+	 * needs its connections to send the retry.
+	 */
 	private function retireWorker(HeldLock $held): void
 	{
 		$this->connections->reset();
 		$this->retirement?->retire($held->lock->name);
 	}
 
-	/** If something swallowed the exception, the handler's outcome cannot be trusted and must not prevent a retry. */
+	/**
+	 * Reports the handler's outcome as a loss. If code has swallowed the LostException, that outcome cannot be trusted,
+	 * and must not prevent a retry.
+	 */
 	private static function asLoss(HeldLock $held, ?Throwable $problem): Throwable
 	{
 		if ($problem !== null && self::isLoss($problem) && !self::wouldSkipWork($held, $problem)) {
@@ -137,7 +145,10 @@ final class HandlerGuard
 		return new LostException(Printable::text(rtrim($message)), 0, $problem);
 	}
 
-	/** A retry skips the message's handlers that returned, though one of them may have swallowed the exception. */
+	/**
+	 * Whether a retry would skip unfinished work. A retry skips the handlers that have returned, although one of them
+	 * may have swallowed the LostException.
+	 */
 	private static function wouldSkipWork(HeldLock $held, Throwable $problem): bool
 	{
 		$stops = array_sum(array_map(static fn ($lock): int => $lock->timesStopped(), $held->lock->all()));
@@ -151,7 +162,7 @@ final class HandlerGuard
 		return $problem !== null && ($problem instanceof LostException || self::isLoss($problem->getPrevious()));
 	}
 
-	/** The database can know of a loss before this process does. */
+	/** Whether the database has refused a write. The database can know of a lost lock before this process does. */
 	private static function isRefusal(?Throwable $problem): bool
 	{
 		return $problem !== null

@@ -73,7 +73,8 @@ final class HeldLock
 	}
 
 	/**
-	 * @param bool $isRepeat later work needs the lock, so wait for Redis even if another release has just given up
+	 * @param bool $isRepeat true if an earlier release of this lock has failed, and new work needs the lock. The call
+	 *        then waits for Redis, even if the release of another lock has just failed
 	 * @throws \RedisLock\FailureException if Redis keeps failing
 	 */
 	public function release(bool $confirm = true, bool $isRepeat = false): bool

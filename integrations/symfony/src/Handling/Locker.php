@@ -31,8 +31,9 @@ use Throwable;
 use WeakReference;
 
 /**
- * Acquires, fences and releases locks, for messages and run() alike. The Dispatch keeps the locks, and says when they
- * end. Work without a lock does not need this class or its services, so it is only created for the first lock.
+ * Acquires, fences and releases locks, for messages and run() alike. The Dispatch keeps the locks, and decides when
+ * they are released. Work without a lock does not need this class or its services, so the class is only created for the
+ * first lock.
  *
  * @internal
  */
@@ -40,7 +41,7 @@ final class Locker
 {
 	private const UNRELEASED_LIMIT = 100;
 
-	/** @var array<array-key, HeldLock> those whose release has failed, by name, oldest first */
+	/** @var array<array-key, HeldLock> the locks whose release has failed, by name, oldest first */
 	private array $unreleased = [];
 
 	/** Null until a message with a list has found a lock busy. */
@@ -63,7 +64,8 @@ final class Locker
 	/**
 	 * Gives the dispatch all its locks and claims, or none. The caller must keep this step from being interrupted.
 	 *
-	 * @param bool $mayTakeTurn whether a list may wait beyond $wait if it would starve otherwise
+	 * @param bool $mayTakeTurn whether a message with a list may wait longer than $wait, as Turns decides, so that it
+	 *        does not starve
 	 * @return bool false: somebody else holds the dispatch's busyLock()
 	 */
 	public function acquire(
@@ -140,10 +142,11 @@ final class Locker
 			: $this->writes->run($dispatch, $work, $dispatch->claims(), $guarded));
 	}
 
-	/** @param Requirement $required of one lock */
+	/** @param Requirement $required has only one name */
 	private function hold(Dispatch $dispatch, Requirement $required, Work $work, float $wait): bool
 	{
-		// A middleware may dispatch a further message with the lock of its own.
+		// Borrow the lock from an enclosing message, because a middleware may dispatch a second message that needs the
+		// same lock.
 		$lender = $dispatch->lenderOf($required->name);
 		$held = $lender?->held()[$required->name] ?? $this->take($dispatch, $required, $work, $wait);
 		if ($held === null) {
@@ -198,17 +201,22 @@ final class Locker
 		return new AllLocks($required->names, $acquire, $releaseAll, $longestWait);
 	}
 
-	/** Gives up what a message has of its other locks, now that one of them is busy. It may not have asked for all. */
+	/**
+	 * Frees a message's other locks for other messages, because one lock of its list is busy. This includes the locks
+	 * that the message has not tried to acquire in this delivery.
+	 */
 	private function leaveOthers(Requirement $required, Envelope $envelope, string $busy): void
 	{
 		$client = ($this->client)();
 		foreach (array_diff($required->names, [$busy]) as $name) {
-			// The requeued copy forgets the locks that were kept for this retry, and would then wait for them.
+			// Release a lock that was kept for this retry, because the requeued copy loses the token and would wait for
+			// that lock.
 			$token = self::keptToken($client, $name, $envelope);
 			if ($token !== null) {
 				Timeouts::retry($client)->releaseToken($client, LockName::fit($name), $token);
 			}
-			// A release wakes only one message, so this one passes on the turn that it cannot use.
+			// Wake the next message that waits for this lock. A release wakes only one message, and this message cannot
+			// run now.
 			if ($token !== null || $envelope->last(WokenStamp::class) !== null) {
 				$this->waker?->noteRelease($client, $name, 0.0, wasUsed: false);
 			}
@@ -241,12 +249,12 @@ final class Locker
 	/**
 	 * Acquires the lock, or takes it over from an earlier attempt or an earlier message of the transaction.
 	 *
-	 * @param HeldLock|null $previous the same lock, of a finished handler whose work is not committed yet
+	 * @param HeldLock|null $previous the same lock, if a finished handler still holds it until the commit
 	 */
 	private function takeMutex(Requirement $required, Work $work, ?HeldLock $previous, float $wait): ?HeldLock
 	{
 		$client = ($this->client)();
-		// A lock whose release has failed must not keep out this process's next message.
+		// Repeat an earlier release that has failed, or the old lock would block this process's own next message.
 		($this->unreleased[$required->name] ?? null)?->release(isRepeat: true);
 		unset($this->unreleased[$required->name]);
 		$name = LockName::fit($required->name);
@@ -301,11 +309,11 @@ final class Locker
 		}
 		$held->isEnded = true;
 		$held->reacquisition->end();
-		// Also for a lock that is kept, because it is released if no retry follows.
+		// Tell the Waker about a lock that is kept for a retry too, because that lock is released if no retry follows.
 		$remainingHold = $held->minHold - $held->age() / 1e9;
 		$this->waker?->noteRelease($held->client, $held->lock->name, $remainingHold, $held->hasFailed !== null);
 		$message = $held->keepFor;
-		// KeptLocks is a WeakMap, whose values must not refer to their keys.
+		// Drop the reference to the message, because KeptLocks is a WeakMap whose values must not refer to their keys.
 		$held->keepFor = null;
 		if ($held->hasFailed && $message !== null) {
 			$this->keptLocks->keep($message, $held);
@@ -317,7 +325,8 @@ final class Locker
 		try {
 			$released = $held->release($this->confirmRelease);
 		} catch (Throwable $failure) {
-			// The handler's fate is decided. The lease ends the lock, unless this process needs it before.
+			// Only log the failure, because the handler has already finished. The lock expires with its TTL, or this
+			// process repeats the release when it needs the lock again.
 			$this->unreleased[$held->lock->name] = $held;
 			$this->unreleased = array_slice($this->unreleased, -self::UNRELEASED_LIMIT, preserve_keys: true);
 			$this->logger?->warning(

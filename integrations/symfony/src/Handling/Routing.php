@@ -20,7 +20,10 @@ use Throwable;
  */
 final class Routing
 {
-	/** Since Messenger 8.2, send_message forwards a message that the scheduler or an outbox delivers with these. */
+	/**
+	 * Since Messenger 8.2, send_message forwards a message that has one of these stamps from the scheduler or an
+	 * outbox.
+	 */
 	private const FORWARDING_STAMPS = [
 		'Symfony\Component\Messenger\Stamp\RedispatchStamp' => true,
 		'Symfony\Component\Messenger\Stamp\OutboxStamp' => true,
@@ -45,7 +48,8 @@ final class Routing
 
 	public function isHandlingCertain(Envelope $envelope): bool
 	{
-		// Only on a bus with a LockGate, which locks such a message if it is handled after all.
+		// Expect forwarding only on a bus with a LockGate, because the gate locks the message if it is handled after
+		// all.
 		if ($this->routing !== null && array_intersect_key(self::FORWARDING_STAMPS, $envelope->all()) !== []) {
 			return false;
 		}
@@ -57,7 +61,7 @@ final class Routing
 		try {
 			return $this->routing !== null && $this->areSynchronous([...$this->routing->getSenders($envelope)]);
 		} catch (Throwable) {
-			// send_message reports it, unless a middleware corrects the route.
+			// Ignore the invalid route, because send_message reports it unless a middleware corrects the route.
 			return false;
 		}
 	}

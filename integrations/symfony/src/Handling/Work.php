@@ -58,13 +58,13 @@ final class Work
 		return $this->envelope?->last(ConsumedByWorkerStamp::class) !== null;
 	}
 
-	/** For the holder details of the lock. */
+	/** Returns the label for the lock's holder details. */
 	public function label(): string
 	{
 		return $this->envelope === null ? $this->label : MessageLabel::of($this->envelope);
 	}
 
-	/** For the text of an exception or a warning. */
+	/** Names the work in the text of an exception or a warning. */
 	public function name(): string
 	{
 		return $this->envelope === null ? "the callback at $this->label" : get_debug_type($this->subject());

@@ -15,9 +15,9 @@ use WeakMap;
 /**
  * Doctrine's event manager, which also notes the collections that a query or a filter may have filled only in part.
  *
- * A collection does not know how it was filled, and no event tells. A postLoad listener would cost time for each
- * entity, and miss a fetch join that brings no new one. But a hydrator listens to onClear while it works, so it passes
- * through here once for each query, when it has finished and still knows its collections.
+ * A collection does not know how it was filled, and no event reports that. A postLoad listener would cost time for each
+ * entity, and miss a fetch join that loads no new entity. But a hydrator listens to onClear while it works, and removes
+ * its listener at the end. So it calls this event manager once for each query, while it still knows its collections.
  *
  * It copies the DQL and parameters of each fetch join. Measured with callgrind on SQLite, this class adds 0.2% to the
  * instructions of a find(), and 1.7% to those of a fetch join with six entities. The reload only repeats such a query
@@ -27,7 +27,7 @@ use WeakMap;
  */
 final class CollectionOrigins extends ContainerAwareEventManager
 {
-	/** Enough to get past a hydrator's own frames, also those of a subclass. */
+	/** How many stack frames are searched. That is enough to get past the frames of a hydrator and its subclass. */
 	private const FRAMES = 10;
 
 	/** @var WeakMap<object, Origin>|null */
@@ -37,7 +37,7 @@ final class CollectionOrigins extends ContainerAwareEventManager
 
 	/**
 	 * @param PersistentCollection<array-key, object> $items
-	 * @return Origin|null null if it was loaded in full
+	 * @return Origin|null null if the collection was loaded in full
 	 */
 	public static function of(EntityManagerInterface $manager, PersistentCollection $items): ?Origin
 	{

@@ -12,8 +12,9 @@ use Throwable;
 use UnitEnum;
 
 /**
- * A postLoad listener that decodes a column makes its entity look changed. This tells that from the application's own
- * changes by loading the same data into a second object. It calls those listeners, so keep it off the usual path.
+ * Tells the application's changes from those of a postLoad listener, which makes an entity look changed if it decodes a
+ * column. To do so, this class loads the same data into a second object. That calls the listeners again, so keep this
+ * class off the usual path.
  *
  * If an entity's row was deleted, the application's earlier change to a property that a postLoad listener rewrites is
  * only noticed if that property is a number.
@@ -24,8 +25,8 @@ final class DecodedValues
 {
 	/**
 	 * @param array<string, mixed> $original Doctrine's original data
-	 * @param list<string> $fields those that differ from it
-	 * @return array<string, mixed> those that the application has changed, each with its value after loading
+	 * @param list<string> $fields the fields that differ from the original data
+	 * @return array<string, mixed> the fields that the application has changed, each with its value after loading
 	 */
 	public static function of(EntityManagerInterface $manager, object $entity, array $original, array $fields): array
 	{
@@ -39,13 +40,14 @@ final class DecodedValues
 			}
 			foreach ($columns as $field) {
 				$loaded[$field] = $class->getFieldValue($copy, $field);
-				// A listener may decode a column into an object, which is another one each time.
+				// Compare serialized values, because a listener may decode a column into a new object each time.
 				if (serialize($loaded[$field]) === serialize($class->getFieldValue($entity, $field))) {
 					unset($loaded[$field]);
 				}
 			}
 		} catch (Throwable) {
-			// A listener may insist on a managed entity. In doubt, a difference counts as a change.
+			// Count each difference as a change if a listener fails on the copy, as one that needs a managed entity
+			// does.
 		}
 		return $loaded;
 	}
@@ -64,10 +66,10 @@ final class DecodedValues
 		}
 		$unit = $manager->getUnitOfWork();
 		$copy = $class->newInstance();
-		// A flush leaves a generated ID out of the original data.
+		// Add the ID, because a flush leaves a generated ID out of the original data.
 		$data = $original + $class->getIdentifierValues($entity);
 		foreach (array_intersect_key($data, $class->fieldMappings + $class->associationMappings) as $field => $value) {
-			// The listener may change an object in place, which the entity shares.
+			// Copy an object that the entity shares, because the listener may change that object in place.
 			$isShared = is_object($value) && isset($class->fieldMappings[$field]) && !$value instanceof UnitEnum;
 			$class->setFieldValue($copy, $field, $isShared ? clone $value : $value);
 		}
@@ -75,7 +77,8 @@ final class DecodedValues
 			$invoker->invoke($class, Events::postLoad, $copy, new PostLoadEventArgs($copy, $manager), $systems);
 		} finally {
 			if ($unit->getOriginalEntityData($copy) !== []) {
-				// A translator has stored data under the copy's object id, which PHP must not give to a new entity.
+				// Keep the copy alive, so that PHP cannot give its object id to a new entity. A listener for
+				// translations has stored data under that id.
 				$unit->setOriginalEntityProperty(spl_object_id($copy), self::class, $copy);
 			}
 		}

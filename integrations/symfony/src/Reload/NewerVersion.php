@@ -13,16 +13,17 @@ use UnitEnum;
 /**
  * An entity that has received the values of a newer version, and keeps its old version number. If the application
  * assigns a value that the reload has already set, such as the status "paid", Doctrine sees no change and checks no
- * version. This class tells whether a flush may be such a case.
+ * version. This class tells whether a flush may hide a conflict in that way.
  *
- * An entity that the work does not name must not fail that flush, which may be the record of a payment.
+ * An entity that the work does not name must not fail that flush, because the flush may record a payment.
  *
- * A conflict that is certain throws before the handler, because a later refusal could follow a payment. Refusing this
- * entity then too would fail work that calls refresh(), and leaving it outdated would make a check under the lock pay
- * twice. Where PHP leaves no trace of an assignment, Subject decides.
+ * A conflict that is certain throws before the handler, because a later refusal could follow a payment. An entity that
+ * only has a newer version is not refused that early, because the work may still call refresh(). It is not left
+ * outdated either, because a check of its old values could cause a second payment. If an assignment cannot be detected,
+ * Subject decides whether the work concerns the entity.
  *
- * The application's own SQL makes a version newer too, because neither the fence table nor a statement's text tells who
- * has written a row, and a rival may have written beside it.
+ * A version that the application's own SQL has raised counts as newer too. Neither the fence table nor a statement's
+ * text tells who has written a row, and a rival may have written the row as well.
  *
  * @internal
  */
@@ -30,10 +31,10 @@ final class NewerVersion
 {
 	private readonly mixed $version;
 
-	/** @var array<string, string> the reloaded strings, whose replacement by an equal string can be seen */
+	/** @var array<string, string> the reloaded strings. Even the assignment of an equal string can be detected */
 	private array $strings = [];
 
-	/** Whether it has received a value such as a number or an enum case, whose assignment leaves no trace. */
+	/** Whether the reload has set a value whose assignment cannot be detected, such as a number or an enum case. */
 	private bool $hasUntracedValue = false;
 
 	/** @var array<Closure(): ?Claim> for each handler or callback that names this entity, its claim while it runs */
@@ -75,7 +76,7 @@ final class NewerVersion
 		}
 	}
 
-	/** @return list<Claim> those of the running work that names this entity */
+	/** @return list<Claim> the claims of the running work that names this entity */
 	public function claimsOfUsers(): array
 	{
 		return array_values(array_filter(array_map(static fn (Closure $claim): ?Claim => $claim(), $this->users)));
@@ -100,12 +101,12 @@ final class NewerVersion
 
 	private function leavesTrace(mixed $value, string $field): bool
 	{
-		// Doctrine reads an enum case as its string, which is the same one after an assignment.
+		// Doctrine reads an enum case as its string, and an assignment leaves that very string in place.
 		if ($this->class->hasAssociation($field) || isset(((array) $this->class->fieldMappings[$field])['enumType'])) {
 			return false;
 		}
 		if (!is_string($value)) {
-			// Doctrine itself takes any other new object for a change, such as an equal date.
+			// Doctrine itself treats any other new object as a change, such as an equal date.
 			return is_object($value) && !$value instanceof UnitEnum;
 		}
 		// A typed property may convert a decimal to a number.
@@ -113,16 +114,19 @@ final class NewerVersion
 			&& (!is_numeric($value) || is_string($this->class->getFieldValue($this->entity, $field)));
 	}
 
-	/** PHP has no operator for the identity of strings. But if it is the same string, reading it adds a reference. */
+	/**
+	 * Whether the field still holds the very string that the reload has set. PHP has no operator for the identity of
+	 * strings, so this checks whether reading the field raises the string's reference count.
+	 */
 	private function stillHolds(string $field, string $string): bool
 	{
 		$before = self::referencesTo($string);
 		$current = $this->class->getFieldValue($this->entity, $field);
-		// Leave another value to Doctrine, which checks the version if it saves that value.
+		// Accept a different value, because Doctrine checks the version itself when it saves that value.
 		return $current !== $string || self::referencesTo($string) > $before;
 	}
 
-	/** @return int|null null if PHP does not count them, as for the empty string */
+	/** @return int|null null if PHP does not count the string's references, as for the empty string */
 	private static function referencesTo(string $string): ?int
 	{
 		ob_start();

@@ -16,8 +16,8 @@ use WeakMap;
 use WeakReference;
 
 /**
- * Fails a flush that builds on an entity which the reload could not bring up to date, because its row is deleted, has
- * a newer version, or differs from a readonly property.
+ * Fails a flush that relies on an entity which the reload could not bring up to date. The row of such an entity is
+ * deleted, has a newer version, or differs from a readonly property.
  *
  * The reload only sets a newer version's values where we can refuse a hidden conflict. Until the application calls
  * refresh(), we refuse the following:
@@ -46,7 +46,10 @@ final class OutdatedEntities
 	/** @var WeakReference<UnitOfWork>|null resetManager() keeps the manager's object, and replaces its unit of work */
 	private ?WeakReference $unit = null;
 
-	/** @var array<int, Snapshot> by object id, as are the next three */
+	/**
+	 * @var array<int, Snapshot> the entities whose rows are deleted. This array and the next three are keyed by object
+	 *        id
+	 */
 	private array $deleted = [];
 
 	/** @var array<int, true> the deleted entities that the application has removed since the last flush */
@@ -60,7 +63,7 @@ final class OutdatedEntities
 
 	private function __construct(private readonly EntityManagerInterface $manager)
 	{
-		// It is never removed, because Symfony's event manager crashes if a nested flush removes a listener.
+		// Never remove this listener, because Symfony's event manager crashes if a nested flush removes a listener.
 		$manager->getEventManager()->addEventListener([Events::preRemove, Events::onFlush, Events::onClear], $this);
 	}
 
@@ -84,8 +87,9 @@ final class OutdatedEntities
 	}
 
 	/**
-	 * Refuses work that may have left a hidden conflict to its caller's flush. Refusing that flush instead would hit
-	 * changes that have nothing to do with the lock. Call it at the end of the work, while its claim still applies.
+	 * Refuses work that may have left a hidden conflict to its caller's flush. Refusing the caller's flush instead
+	 * would also reject changes that have nothing to do with the lock. Call it at the end of the work, while its claim
+	 * still applies.
 	 */
 	public static function endWork(Claim $claim): void
 	{
@@ -93,7 +97,7 @@ final class OutdatedEntities
 			$listener = $weak->get();
 			$listener?->dropFinished();
 			foreach ($listener->versions ?? [] as $version) {
-				// A retry would repeat SQL that is already committed.
+				// Do not refuse work that has committed SQL, because a retry would repeat that SQL.
 				$isCommitted = $claim->hasWritten && !$manager->getConnection()->isTransactionActive();
 				$isUsed = in_array($claim, $version->claimsOfUsers(), true);
 				if ($isUsed && (!$isCommitted || Unflushed::in([$manager]) !== [])) {
@@ -109,7 +113,7 @@ final class OutdatedEntities
 		$this->deleted[spl_object_id($entity)] = new Snapshot($class, $entity);
 	}
 
-	/** @param list<string> $fields those that have received the newer version's value */
+	/** @param list<string> $fields the fields that have received the newer version's values */
 	public function addNewerVersion(object $entity, array $fields): void
 	{
 		$id = spl_object_id($entity);
@@ -157,7 +161,8 @@ final class OutdatedEntities
 	private function refuse(object $entity, string $reason): never
 	{
 		$class = $this->manager->getClassMetadata($entity::class)->name;
-		// No later flush may follow. During a flush, Doctrine already counts the changes as saved.
+		// Close the manager to prevent a later flush, because Doctrine already counts the changes as saved during a
+		// flush.
 		$this->manager->close();
 		throw new OptimisticLockException("Nothing was flushed, because the row of a $class $reason", $entity);
 	}
@@ -167,7 +172,7 @@ final class OutdatedEntities
 		return (self::$listeners[$manager] ?? null)?->get();
 	}
 
-	/** The managers of one connection share their listeners. */
+	/** Whether an event comes from this object's manager. The managers of one connection share their listeners. */
 	private function isOurs(EntityManagerInterface $manager): bool
 	{
 		return $manager->getUnitOfWork() === $this->manager->getUnitOfWork();
@@ -203,7 +208,8 @@ final class OutdatedEntities
 	private function findDeleted(): ?array
 	{
 		$unit = $this->manager->getUnitOfWork();
-		// Removing a deleted row again is harmless on its own, but not if it redeems a voucher.
+		// Refuse the removal of a deleted row only if the flush also writes. The removal alone is harmless, but with
+		// other writes it could redeem a voucher twice.
 		$writes = $unit->getScheduledEntityUpdates() !== [] || $unit->hasPendingInsertions();
 		foreach ($this->deleted as $id => $snapshot) {
 			$isRemoved = isset($this->removed[$id]);

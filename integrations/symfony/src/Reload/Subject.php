@@ -33,7 +33,10 @@ final class Subject
 	/** @var list<string> */
 	private readonly array $locks;
 
-	/** @param list<string> $locks the names of the work's locks, or none if it only has the innermost lock */
+	/**
+	 * @param list<string> $locks the names of the work's fenced locks. If the work has none, the name of the
+	 *        connection's innermost claim is used, such as that of a batch which the work sets off
+	 */
 	public function __construct(private readonly string $connection, private readonly object $message, array $locks)
 	{
 		$this->claim = array_reverse(Scope::claimsOn($connection))[0] ?? null;

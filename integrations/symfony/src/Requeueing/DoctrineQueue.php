@@ -11,7 +11,7 @@ use Doctrine\DBAL\Platforms\PostgreSQLPlatform;
 use Doctrine\Persistence\ConnectionRegistry;
 
 /**
- * The rows of one doctrine:// transport. Messenger has no method that ends a delay.
+ * Accesses the rows of one doctrine:// transport directly, because Messenger has no method that ends a delay.
  *
  * @internal
  */
@@ -46,14 +46,16 @@ final class DoctrineQueue
 	}
 
 	/**
-	 * Wakes the snoozed message whose delay would end first. It passes no message that was due in an earlier second.
+	 * Wakes the snoozed message whose delay would end first. The woken message does not overtake a message that was due
+	 * in an earlier second.
 	 *
-	 * @param int $due the Unix time from which workers receive it
+	 * @param int $due the Unix time from which workers receive the message
 	 * @param int $latest no snoozed message is due after this time, so later rows are not read
 	 */
 	public function wakeOne(string $tag, int $due, int $latest): void
 	{
-		// That transaction is the application's. It would keep the row locked, and a failure here could abort it.
+		// Do nothing inside the application's transaction. It would keep the row locked, and a failure here could abort
+		// it.
 		if ($this->connection->isTransactionActive()) {
 			return;
 		}
@@ -74,7 +76,7 @@ final class DoctrineQueue
 	/** Gives a pending message the tag of its lock, so that a release can wake it. */
 	public function allowWaking(mixed $id, string $tag): void
 	{
-		// That transaction is the application's, as in wakeOne().
+		// Do not write inside the application's transaction, for the same reasons as in wakeOne().
 		if (!$this->connection->isTransactionActive()) {
 			$this->connection->executeStatement(
 				"UPDATE $this->table SET headers = REPLACE(headers, :pending, :tag) WHERE id = :id",
@@ -117,7 +119,7 @@ final class DoctrineQueue
 		}
 	}
 
-	/** An idle worker on PostgreSQL listens instead of reading the table. */
+	/** Notifies the idle workers on PostgreSQL, because they listen for notifications instead of polling the table. */
 	private function notifyWorkers(): void
 	{
 		if ($this->connection->getDatabasePlatform() instanceof PostgreSQLPlatform) {
@@ -131,7 +133,9 @@ final class DoctrineQueue
 		return "\"$value\"";
 	}
 
-	/** As the transport writes a time: in UTC, and through the type that the application may have replaced. */
+	/**
+	 * Formats a time as the transport does: in UTC, and through the DBAL type that the application may have replaced.
+	 */
 	private function format(int $time): string
 	{
 		return $this->connection->convertToDatabaseValue(new DateTimeImmutable("@$time"), 'datetime_immutable');

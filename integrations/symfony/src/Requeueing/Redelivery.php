@@ -16,8 +16,8 @@ use Symfony\Component\Messenger\Transport\Sender\SendersLocatorInterface;
 use Throwable;
 
 /**
- * Deals with a message whose lock is held by its own earlier delivery. That worker may be dead, and IDs repeat between
- * queues, so the message must never be discarded.
+ * Deals with a message whose lock is held by its own earlier delivery. The message must never be discarded, because the
+ * holder may be dead, or may be another queue's message with the same ID.
  *
  * A second delivery that is left to the first does not count towards the setting "limit". A doctrine:// message then
  * stays in its table until the first worker acknowledges it, or until redeliver_timeout has passed again, which is the
@@ -44,7 +44,10 @@ final class Redelivery
 	) {
 	}
 
-	/** Also returns false if it cannot tell, because the holder may be another queue's message with the same ID. */
+	/**
+	 * Whether the holder is an earlier delivery of this message. In doubt it returns false, because the holder may be
+	 * another queue's message with the same ID.
+	 */
 	public function meetsItself(Envelope $envelope, ?Holder $holder): bool
 	{
 		if ($holder === null || !MessageLabel::matches($envelope, $holder->label)) {
@@ -52,14 +55,15 @@ final class Redelivery
 		}
 		$timeout = $this->doctrineTimeout($envelope);
 		if ($timeout !== null) {
-			// Each table counts from 1, but no row returns before its timeout. The margin is for the clocks.
+			// Check the holder's age, because IDs repeat between tables, but no row is redelivered before its timeout.
+			// The margin allows for clocks that differ.
 			return time() - $holder->since >= 0.9 * $timeout - 1;
 		}
 		try {
 			// Two Redis streams give a message the same ID if it reaches both in the same millisecond.
 			return count([...$this->routing?->getSenders($envelope) ?? []]) <= 1;
 		} catch (Throwable) {
-			// A worker needs no valid route.
+			// Ignore an invalid route, because a worker can handle the message without one.
 			return false;
 		}
 	}
@@ -72,8 +76,8 @@ final class Redelivery
 	}
 
 	/**
-	 * Leaves a Doctrine row in its table, until the holder acknowledges it or the next timeout delivers it again.
-	 * A requeued copy would outlive that acknowledgement, and then be copied in its turn.
+	 * Leaves a Doctrine row in its table, until the holder acknowledges it or the next timeout delivers it again. A
+	 * requeued copy would outlive that acknowledgement, and then be copied again.
 	 *
 	 * @return Envelope|null null: the transport does not allow this, so the message must be requeued
 	 */

@@ -44,7 +44,7 @@ final class Requeue
 	) {
 	}
 
-	/** A worker has received the message from a transport that also sends, unlike the Scheduler's. */
+	/** Whether a worker has received the message from a transport that can also send. The Scheduler's cannot. */
 	public function isPossible(Envelope $envelope): bool
 	{
 		return $envelope->last(ConsumedByWorkerStamp::class) !== null
@@ -63,7 +63,8 @@ final class Requeue
 		$counter = $lock === null ? RequeueCount::Failure : RequeueCount::Contention;
 		$count = $counter->of($envelope);
 		if ($lock !== null && $envelope->last(WokenStamp::class) !== null) {
-			// It was woken in vain. That must neither lengthen its delay nor bring it closer to the limit.
+			// Do not count the requeue of a message that was woken in vain, so that its delay does not grow and it gets
+			// no closer to the limit.
 			$count = max(0, $count - 1);
 		}
 		$hasFailed = $envelope->last(SentToFailureTransportStamp::class) !== null;
@@ -73,7 +74,7 @@ final class Requeue
 					. "requeued $count times, which is all that the setting redislock.messenger.limit allows");
 				throw new UnrecoverableMessageHandlingException($cause->getMessage(), 0, $cause);
 			}
-			// Messenger discards a message that fails for good in the failure transport.
+			// Restart the count, because Messenger discards a message that fails for good in the failure transport.
 			$count = 0;
 		}
 		[$transport, $again] = $this->destination($envelope);
@@ -94,7 +95,8 @@ final class Requeue
 		if ($again->last(RedeliveryStamp::class) === null) {
 			$again = $again->with(new RedeliveryStamp(0));
 		}
-		// Let a list begin with the shortest delay, because a release wakes the message whose delay ends first.
+		// Give a message with a list the shortest delay at its first requeue, so that it is woken before its rivals. A
+		// release wakes the message whose delay ends first.
 		$delay = $isList && $count === 0 ? $this->backoff->shortestDelay() : $this->backoff->delay($count);
 		// Always set a delay. Without one, AMQP publishes to the exchange, with the queue's name as the routing key.
 		$delay = max(1, $delay);
@@ -138,7 +140,7 @@ final class Requeue
 		if ($origin !== $transport) {
 			return [$transport, $envelope];
 		}
-		// A failed message has forgotten its queue, so it cannot return to a transport that has several.
+		// A failed message no longer names its queue, so it cannot return to a transport that has several queues.
 		if ($received !== [] && !$this->hasOneQueue($origin)) {
 			return [end($received)->getTransportName(), $envelope];
 		}

@@ -15,10 +15,11 @@ use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Scheduler\Messenger\ScheduledStamp;
 
 /**
- * Tells a Scheduler message that waits for its lock whether another server has made the run in the meantime.
+ * Tells a Scheduler message that waits for its lock whether another server has done the same run in the meantime.
  *
- * Each run ends by acquiring and releasing a marker, which raises the marker's fencing token. A killed worker raises
- * nothing, so a waiter makes its run. A Redis that loses its data cannot make a waiter skip one either.
+ * Each run ends by acquiring and releasing a marker, which raises the marker's fencing token. A killed worker does not
+ * raise the token, so a waiting server still does the run. A loss of Redis's data cannot make a waiting server skip the
+ * run either.
  *
  * A waiting run is skipped once another server has handled a message with the same schedule, class and lock name. With
  * minHold, a run is also skipped if its lock is held through LockFactory, whose holder may be doing the same work.
@@ -48,7 +49,7 @@ final class ScheduledRun
 	{
 		$schedule = $envelope->last(ScheduledStamp::class)?->messageContext->name;
 		$class = get_debug_type($envelope->getMessage());
-		// The task's ID and time are left out. They differ between servers with a callback trigger or with jitter.
+		// Leave out the task's ID and time, because a callback trigger or jitter makes them differ between servers.
 		$task = hash('xxh128', serialize([$schedule, $class, ...$required->names]));
 		return new self($client, $required, $class, "redislock:scheduled:$task");
 	}
@@ -62,7 +63,10 @@ final class ScheduledRun
 		}
 	}
 
-	/** Call it before the lock is released, also after a failure, because the Scheduler retries no run. */
+	/**
+	 * Marks the run as done. Call it before the lock is released. Call it after a failed run too, because the Scheduler
+	 * never retries a run.
+	 */
 	public function end(): void
 	{
 		try {
@@ -70,7 +74,7 @@ final class ScheduledRun
 			$marker->acquire();
 			$marker->release();
 		} catch (FailureException) {
-			// The handler's outcome stands. At worst, a waiting server repeats the run.
+			// Ignore the failure, so that the handler's outcome stands. At worst, a waiting server repeats the run.
 		}
 	}
 
@@ -79,10 +83,14 @@ final class ScheduledRun
 		return $this->inspect($this->marker)['fence'] ?? 0;
 	}
 
-	/** Whether the run has ended before this message was due. A holder without a label may be that run too. */
+	/**
+	 * Whether another server finished this run before the message was due, and its minimum hold still keeps the locks.
+	 * A holder without a label counts too, because it may be doing the same run.
+	 */
 	private function meetsMinimumHold(): bool
 	{
-		// Another task may share some of the locks.
+		// Require the minimum hold on every lock of the list, because a different task may hold just some of these
+		// locks.
 		$names = $this->required->names;
 		return $this->required->minHold > 0.0 && array_filter($names, $this->isLeftByRun(...)) === $names;
 	}

@@ -8,9 +8,9 @@ use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
 
 /**
- * Names the lock of a snoozed message in a header. A header is used instead of a stamp because SQL can match it whatever
- * the body's format, workers without this class ignore it, and a retry does not inherit it. The application's
- * serializer sees none of this.
+ * Names the lock of a snoozed message in a header. A header is used instead of a stamp because SQL can match it
+ * whatever the body's format, workers without this class ignore it, and a retry does not inherit it. The application's
+ * serializer does not see the header.
  *
  * @internal
  */
@@ -28,7 +28,7 @@ final class SnoozingSerializer implements SerializerInterface
 	{
 	}
 
-	/** The header's value. It needs no escaping in JSON or LIKE. */
+	/** Returns the header's value for a lock. The value needs no escaping in JSON or LIKE. */
 	public static function tag(string $lock): string
 	{
 		return substr(hash('sha256', "parked:$lock"), 0, 32);

@@ -8,7 +8,8 @@ use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Stamp\RedeliveryStamp;
 
 /**
- * Keeps the Amazon SQS transport from discarding a requeued message. It has two ways to do that without an error.
+ * Keeps the Amazon SQS transport from discarding a requeued message. The transport can silently discard one in two
+ * ways.
  *
  * On SQS with delete_on_rejection: true, a requeued message's receive count starts again.
  *
@@ -26,8 +27,8 @@ final class Sqs
 		if (self::skipsRetries($transport) ?? isset($stamps[self::BRIDGE . 'AmazonSqsReceivedStamp'])) {
 			$envelope = $envelope->withoutAll(RedeliveryStamp::class);
 		}
-		// Set a new deduplication id, because a FIFO queue discards a message whose id, or else whose content, it has
-		// seen.
+		// Set a new deduplication id, because a FIFO queue discards a message whose id it has already seen. Without an
+		// id, the queue compares the content.
 		foreach (array_slice($stamps[self::BRIDGE . 'AmazonSqsFifoStamp'] ?? [], -1) as $fifo) {
 			// @phpstan-ignore method.notFound (the bridge is not installed)
 			$envelope = $envelope->with(new $fifo($fifo->getMessageGroupId(), bin2hex(random_bytes(16))));
@@ -39,7 +40,7 @@ final class Sqs
 	 * Whether the transport's send() skips envelopes with a RedeliveryStamp, as it does with an explicit
 	 * delete_on_rejection: true. No method reveals that mode, so this reads a private property.
 	 *
-	 * @return bool|null null: it is no SQS transport, and none was found inside it
+	 * @return bool|null null: the transport is not an SQS transport, and does not wrap one
 	 */
 	private static function skipsRetries(object $transport): ?bool
 	{

@@ -21,8 +21,9 @@ use Throwable;
 
 /**
  * Lets only one worker at a time have a locked message's entry of a Redis stream. A second worker receives that entry
- * too if they share a consumer name, or after the redelivery timeout. It must not requeue the entry, because the copy
- * would be copied in its turn. It must not acknowledge the entry either, because the first worker may still be killed.
+ * too if they share a consumer name, or after the redelivery timeout. The second worker must not requeue the entry,
+ * because the copy would be copied again. It must not acknowledge the entry either, because the first worker may still
+ * be killed.
  *
  * The second worker therefore stays idle until the message is finished.
  *
@@ -36,7 +37,7 @@ final class StreamEntries implements EventSubscriberInterface
 {
 	public const STAMP = 'Symfony\Component\Messenger\Bridge\Redis\Transport\RedisReceivedStamp';
 
-	/** A killed worker's entry keeps the next worker idle for so many seconds. */
+	/** The TTL of a reservation, in seconds. After a worker is killed, the next worker stays idle for that long. */
 	private const TTL = 10.0;
 
 	private const PAUSE_MICROSECONDS = 500_000;
@@ -72,7 +73,8 @@ final class StreamEntries implements EventSubscriberInterface
 				return;
 			}
 		} catch (Throwable) {
-			// The middleware meets the same problem. Here it would end every worker that receives this entry.
+			// Ignore the exception, because it would end every worker that receives this entry. The middleware gets the
+			// same exception, and handles it.
 			return;
 		}
 		$event->shouldHandle(false);
@@ -80,7 +82,10 @@ final class StreamEntries implements EventSubscriberInterface
 		usleep(self::PAUSE_MICROSECONDS);
 	}
 
-	/** The reservation is left to expire, because another worker may read the entry just before its acknowledgement. */
+	/**
+	 * Lets the reservation expire instead of releasing it, because another worker may read the entry just before its
+	 * acknowledgement.
+	 */
 	public function onSettled(AbstractWorkerMessageEvent $event): void
 	{
 		$entry = (string) self::entry($event);

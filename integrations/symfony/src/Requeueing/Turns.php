@@ -16,20 +16,24 @@ use RedisLock\Symfony\Requirements\Requirement;
 use Symfony\Component\Messenger\Envelope;
 
 /**
- * Keeps a message with a list from starving. Two locks that each have a backlog may never be free at once, so the
- * worker then takes the locks in turn, and keeps each while it waits for the next.
+ * Keeps a message with a list from starving. Two locks that each have a backlog may never be free at once. The worker
+ * then takes the locks in order, and keeps each lock while it waits for the next. One such attempt is called a turn.
  *
- * That blocks the worker and the earlier locks. So a message with only one contended lock is simply requeued, only one
- * worker waits for each pair of locks, and no worker waits twice for the same holder, which may be dead.
+ * A turn blocks the worker and the locks that it has already taken, so three rules limit turns. A message with only one
+ * contended lock is requeued without a turn. Only one worker at a time waits for each pair of locks. No worker waits
+ * twice for the same holder, because that holder may be dead.
  *
  * @internal
  */
 final class Turns
 {
-	/** Seconds. It is below the half minute after which SQS delivers a message again by default. */
+	/** The limit of a turn, in seconds. It is below the 30 seconds after which SQS redelivers a message by default. */
 	private const LONGEST_TURN = 20.0;
 
-	/** Seconds for which a lock counts as contended after a refusal. That covers the longest default delay. */
+	/**
+	 * Seconds for which a lock counts as contended after a refusal. This time covers the longest default delay of a
+	 * requeue.
+	 */
 	private const CONTENDED_FOR = 32.0;
 
 	private const MAX_HOLDERS = 100;
@@ -43,10 +47,11 @@ final class Turns
 	}
 
 	/**
-	 * Call it when a worker's message was refused, and holds no lock.
+	 * Takes a turn if the message needs one. Call it when a worker's message has found a lock busy, and holds no lock.
 	 *
-	 * @param Closure(float, float): ?string $acquire takes the locks in their order. It gets the seconds to wait for
-	 *        each, and for all. It returns the name of a lock that has stayed busy, or null
+	 * @param Closure(float, float): ?string $acquire takes the locks in their order. Its arguments are the seconds to
+	 *        wait for each lock, and for all locks together. It returns the name of a lock that has stayed busy, or
+	 *        null
 	 * @return bool whether the message has all its locks
 	 */
 	public function take(Requirement $required, Envelope $envelope, string $busy, Closure $acquire): bool
@@ -55,9 +60,10 @@ final class Turns
 		if ($required->dropIfHeld && $requeues === 0) {
 			return false;
 		}
-		// The wait begins at two seconds. From the third requeue, it doubles until it outlasts the holders.
+		// Wait two seconds at first. Double the wait from the third requeue on, so that it outlasts slow holders.
 		$wait = 2.0 ** max(1, min($requeues - 1, 5));
-		// A lock that is not renewed in the background must still have time left for the handler.
+		// Wait for at most half the TTL if the locks are not renewed in the background, so that the handler still has
+		// time.
 		$limit = Capabilities::renews() && $required->renewFor > 0.0 ? INF : $required->ttl / 2;
 		$total = min(3 * $wait, self::LONGEST_TURN, $limit);
 		$wait = min($wait, $total);
@@ -74,7 +80,7 @@ final class Turns
 				return false;
 			}
 		} catch (FailureException) {
-			// The message is requeued, as it would be after an outage too.
+			// Give up the turn, so that the message is requeued as after any other failure of Redis.
 			return false;
 		}
 		$stillBusy = $acquire($wait, $total);
@@ -86,7 +92,7 @@ final class Turns
 		try {
 			$turn->release();
 		} catch (FailureException) {
-			// It expires within seconds.
+			// Ignore the failure, because the turn's lock expires within seconds.
 		}
 		return $stillBusy === null;
 	}
@@ -100,9 +106,10 @@ final class Turns
 			$holder = Holder::of($state);
 			$hasOutlastedTurn = $state['held'] && array_key_exists($name, $this->slowHolders)
 				&& $this->slowHolders[$name] === $state['fence'];
-			// Give no long wait to a holder that is already older than that wait, because it may be dead.
+			// Skip a long wait if the holder has already had the lock for longer than that wait, because the holder may
+			// be dead.
 			$isSlow = $hasOutlastedTurn || ($wait > 2.0 && time() - ($holder->since ?? time()) > $wait);
-			// A message that waits for its own earlier delivery would run a second time.
+			// Never wait for an earlier delivery of the same message, because the message would then run a second time.
 			if ($isSlow || MessageLabel::matches($envelope, $holder->label ?? '')) {
 				return null;
 			}
@@ -112,13 +119,15 @@ final class Turns
 	}
 
 	/**
-	 * Finds a further lock that has another holder than the busy one, or that has recently refused a message.
+	 * Finds a second contended lock. Either its holder differs from the busy lock's holder, or a message has recently
+	 * found that lock busy.
 	 *
 	 * @param array<array<string, mixed>> $states
 	 */
 	private static function findOtherContended(LockProvider $client, array $states, string $busy): ?string
 	{
-		// Waker only sets this flag for a doctrine:// transport. The next delivery needs it if it meets another lock.
+		// Mark the busy lock as contended, so that a later delivery knows this even if the lock is free at that moment.
+		// Waker sets the same flag, but only for a doctrine:// transport.
 		$flag = new SnoozedFlag($client, SnoozingSerializer::tag($busy));
 		if (!$flag->isSet()) {
 			$flag->setFor(self::CONTENDED_FOR);
@@ -126,7 +135,8 @@ final class Turns
 		$holder = Holder::of($states[$busy]);
 		unset($states[$busy]);
 		foreach ($states as $name => $state) {
-			// One holder releases all its locks together.
+			// Do not count a lock that has the same holder as the busy lock, because a holder releases its locks
+			// together.
 			$isContended = $state['held']
 				? $holder === null || !$holder->isSameAs(Holder::of($state))
 				: (new SnoozedFlag($client, SnoozingSerializer::tag("$name")))->isSet();

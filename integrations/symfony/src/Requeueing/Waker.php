@@ -19,8 +19,9 @@ use Throwable;
  * Wakes a snoozed message when its lock is free. A snoozed message is an ordinary delayed message of a doctrine://
  * transport, and waking only ends its delay. So no failure here can lose, double or fail a message.
  *
- * The work waits for flush(), which runs after the worker has acknowledged its message, or at the end of a request or
- * command. So it is outside the handler's transaction, fence and checkpoints, and a kill there repeats no message.
+ * All waking is done in flush(), which runs after the worker has acknowledged its message, or at the end of a request
+ * or command. So waking is outside the handler's transaction, fence and checkpoints, and a kill there repeats no
+ * message.
  *
  * A middleware that ran before the lock was refused may hold a lock of its own, which the message's next worker would
  * find. Such a message is therefore pending until flush(), and no release wakes it before then.
@@ -29,13 +30,19 @@ use Throwable;
  */
 final class Waker
 {
-	/** A command can release any number of locks before it ends. */
+	/** Limits the releases that are remembered, because a command can release any number of locks before it ends. */
 	private const MAX_RELEASES = 1000;
 
-	/** A lock can look free and still be refused, as on a split quorum. Its messages must not circle without delay. */
+	/**
+	 * Limits the immediate wake-ups for a lock that looks free but is still refused, as on a split quorum. Otherwise,
+	 * its messages would be requeued and woken without a pause.
+	 */
 	private const MAX_FREE_REFUSALS = 10;
 
-	/** @var array<array-key, LockProvider> by lock: its client, because flush() may run after its tenant has ended */
+	/**
+	 * @var array<array-key, LockProvider> the client of each lock, by name. It is stored because flush() may run after
+	 *        the application has left the tenant
+	 */
 	private array $snoozed = [];
 
 	/** @var list<array{string, string, mixed}> the lock, the transport and the ID of each pending message */
@@ -115,7 +122,7 @@ final class Waker
 			$this->attempt("$lock", fn () => $this->afterSnoozing($client, "$lock"));
 		}
 		foreach ($released as $lock => [$client, $freeAt]) {
-			// If Redis has failed, each further lock could cost a timeout.
+			// Stop at the first failure, because each further lock could cost another timeout of Redis.
 			if (!$this->attempt("$lock", fn () => $this->afterRelease($client, "$lock", $freeAt))) {
 				return;
 			}
@@ -128,7 +135,7 @@ final class Waker
 		if (self::isHeld($client, $lock)) {
 			$this->freeRefusals = 0;
 		} elseif (++$this->freeRefusals <= self::MAX_FREE_REFUSALS) {
-			// The holder may have looked for snoozed messages before this one was there.
+			// Wake a message now, because the holder may have released the lock before this message was snoozed.
 			$this->wake($lock, time());
 		}
 	}
@@ -153,13 +160,14 @@ final class Waker
 			try {
 				return $queue();
 			} catch (EnvNotFoundException) {
-				// This process may lack the variable of a transport that it never uses.
+				// Skip the transport, because this process may lack the environment variable of a transport that it
+				// never uses.
 				return null;
 			}
 		}, $this->queues));
 	}
 
-	/** One message of each queue, because some queues may have no idle worker. */
+	/** Wakes one message of each queue, because some queues may have no idle worker. */
 	private function wake(string $lock, int $due): void
 	{
 		$latest = time() + $this->longestDelay();
@@ -168,7 +176,7 @@ final class Waker
 		}
 	}
 
-	/** In seconds. The transport rounds up, and clocks differ a little. */
+	/** Returns seconds. It adds a margin, because the transport rounds up, and clocks differ a little. */
 	private function longestDelay(): int
 	{
 		return (int) ceil($this->maxDelay) + 2;

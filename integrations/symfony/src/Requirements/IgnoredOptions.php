@@ -29,13 +29,13 @@ final class IgnoredOptions
 		'name', 'ttl', 'wait', 'keepForRetry', 'renewFor', 'minHold', 'dropIfHeld', 'fenceWrites',
 	];
 
-	/** A stamp does not record whether false or 0 was passed for one of these, or is the default. */
+	/** For these options, a stamp cannot tell an explicit false or 0 from the default. */
 	private const OFF_BY_DEFAULT = ['keepForRetry', 'minHold', 'dropIfHeld'];
 
 	/** @var array<class-string, array<string, array<string, mixed>>> the result of statedBy(), by class */
 	private array $stated = [];
 
-	/** @var array<class-string, array<int, array<int, true>>> those that have passed check() without a stamp */
+	/** @var array<class-string, array<int, array<int, true>>> the classes that have passed check() without a stamp */
 	private array $passed = [];
 
 	/** The first three arguments are the settings that apply where an option is missing. */
@@ -60,9 +60,10 @@ final class IgnoredOptions
 
 	/**
 	 * @param class-string $class
-	 * @param list<LockStamp> $stamps those of the message, of which the last one counts
-	 * @param bool $isQueued the message has its stamps for good, so a dropped option is only logged
-	 * @param bool $mayRefuse false: a refusal would lose the sender's message, so a variable is only logged too
+	 * @param list<LockStamp> $stamps the message's stamps, of which the last one counts
+	 * @param bool $isQueued the sender can no longer change the stamps, so a dropped option is only logged
+	 * @param bool $mayRefuse false: a refusal would lose the sender's message, so a PHP variable in the name is also
+	 *        only logged
 	 */
 	public function check(string $class, array $stamps, bool $isQueued, bool $mayRefuse): void
 	{
@@ -79,7 +80,8 @@ final class IgnoredOptions
 	}
 
 	/**
-	 * Call it for a message with a LockStamp. A queued one is refused too, because it would miss some of its locks.
+	 * Refuses a LockStamp on a class with a list. A message that is already queued is refused too, because it would run
+	 * without some of its locks.
 	 *
 	 * @param class-string $class
 	 */
@@ -117,7 +119,7 @@ final class IgnoredOptions
 
 	/**
 	 * @param class-string $class
-	 * @return iterable<Report> those that depend on no setting, and so are known when the container compiles
+	 * @return iterable<Report> the mistakes that depend on no setting, and so are known when the container compiles
 	 */
 	public static function ofAttributes(string $class): iterable
 	{
@@ -149,7 +151,8 @@ final class IgnoredOptions
 			$what = "the name in #[Locked] on $nearest is ignored, because lockName() names the lock";
 			yield new Report('option-ignored', $what, 'Remove the name from the attribute.');
 		}
-		// A class may override what it inherits. But neither of two unrelated interfaces means to replace the other.
+		// Report only attributes of unrelated types, such as two interfaces, because neither is meant to replace the
+		// other. A class may override an attribute that it inherits.
 		foreach (array_diff_key($stated, self::statedBy($nearest)) as $other => $options) {
 			if (($options['name'] ?? $name) !== $name && !is_a($class, LockedMessage::class, true)) {
 				yield new Report(
@@ -212,7 +215,8 @@ final class IgnoredOptions
 			yield new Report('option-ignored', $what, $remedy);
 		}
 		foreach ($earlier as $stamp) {
-			// A middleware may extend the name, for example with the tenant.
+			// Accept a name that contains the earlier name, because a middleware may extend it, for example with the
+			// tenant.
 			if (!str_contains($last->name, $stamp->name)) {
 				yield new Report(
 					'option-ignored',
@@ -252,7 +256,7 @@ final class IgnoredOptions
 	private function dropped(array $stated, array $given): array
 	{
 		$asked = array_diff_key(array_merge(...array_reverse(array_values($stated))), $given);
-		// `wait` protects nothing, because a message that does not get its lock is requeued or fails.
+		// Leave out `wait`. It protects nothing, because a message that does not get its lock is requeued or fails.
 		$defaults = [
 			'ttl' => $this->ttl,
 			'keepForRetry' => false,
@@ -278,7 +282,7 @@ final class IgnoredOptions
 					$options[self::ARGUMENTS[$key] ?? (string) $key] = $value;
 				}
 			} catch (Throwable) {
-				// An attribute that is replaced need not be valid.
+				// Ignore the error, because an attribute that a nearer one replaces need not be valid.
 			}
 			$list = is_array($options['name'] ?? null) ? ['name' => $options['name']] : [];
 			return $list + array_filter($options, is_scalar(...));
