@@ -66,8 +66,12 @@ final class Snoozing
 		$deadline = min($this->contention->end(), $this->contention->job->retryUntil() ?: PHP_INT_MAX);
 		if ($deadline - $now <= $this->longestDelay || !$this->caller->isRepeatable) {
 			// A snoozed job might return too late, or be counted twice by a rate limiter.
-			$fence = $acquire($fullWait)
-				?? ($turnWait > $fullWait ? $this->waitInLine($acquire, $fullWait, $turnWait) : null);
+			$fence = $acquire($fullWait);
+			if ($fence === null && $turnWait > $fullWait) {
+				// Subtract the first wait, because both waits together could use up the job's timeout.
+				$waitForRest = static fn (float $wait): ?int => $acquire($wait - $fullWait);
+				$fence = $this->waitInLine($waitForRest, $fullWait, $turnWait);
+			}
 		} elseif ($this->history->hasRecentTimeout() && $this->isHeldLongerThan($turnWait ?? $fullWait)) {
 			// Otherwise, many locks that are held for long would cost a wait each. A recent holder is still worth one.
 			$fence = $acquire(0.0);

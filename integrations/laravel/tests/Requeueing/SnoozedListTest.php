@@ -14,6 +14,7 @@ use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock;
 use RedisLock\Laravel\Events\FencedJobSkipped;
 use RedisLock\Laravel\Fenced;
+use RedisLock\Laravel\Locking\Acquisition;
 use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 use RedisLock\Laravel\Tests\Support\WaitObserver;
 
@@ -60,6 +61,12 @@ final class SnoozedListTest extends ContendedQueueTestCase
 		dispatch(self::job('holder of a'));
 		$this->runJobs(2);
 		$this->assertSame(['holder of a', 'list'], $this->jobsThatSaid());
+		// The list's wait for "a" has timed out, so the helper lock that pauses further waits is left to expire.
+		$waiters = $this->redis()->keys($this->key('redislock:waiter:*'));
+		foreach ($waiters as $waiter) {
+			$this->assertNotSame(-1, $this->redis()->pttl($waiter));
+			$this->redis()->del($waiter);
+		}
 		$this->assertNothingLeft();
 	}
 
@@ -138,10 +145,36 @@ final class SnoozedListTest extends ContendedQueueTestCase
 		$this->assertSame([$runs, $runs ? ['list'] : []], [$this->waitsFor($lock), $this->jobsThatSaid()]);
 	}
 
+	/** Behind other middleware, the job first waits two seconds, and then for the rest of its turn. */
+	public function testBothWaitsTogetherTakeHalfTheTimeout(): void
+	{
+		$this->freezeTime();
+		$lock = $this->hold('a');
+		$other = static fn ($job, $next) => $next($job);
+		dispatch($job = new JobWithTimeout(static fn () => null, [$other, Fenced::writes(['a', 'b'])]));
+		$this->runJobs();
+		$this->travel(600)->seconds();
+		$releaseInLongWait = function () use ($lock, &$wait) {
+			$calls = array_filter(debug_backtrace(), fn ($call) => ($call['class'] ?? '') === Acquisition::class);
+			$wait = reset($calls)['args'][0];
+			if ($wait > 3) {
+				$lock->release();
+			}
+		};
+		WaitObserver::watch($this->runJobs(...), $releaseInLongWait, everyWait: true);
+		$this->assertEqualsWithDelta($job->timeout / 2 - 2, $wait, 0.01);
+		$this->assertSame(0, $this->jobsInQueue());
+	}
+
 	private function hold($name): RedisLock
 	{
 		$label = 'Holder [wakes ' . hash('xxh32', "$this->queue $this->id") . ']';
 		$this->assertNotNull(($lock = Cache::client()->lock($name, 100, false, label: $label))->acquire(10.0));
 		return $lock;
 	}
+}
+
+final class JobWithTimeout extends ScriptedJob
+{
+	public int $timeout = 40;
 }
