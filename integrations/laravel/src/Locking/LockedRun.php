@@ -117,7 +117,11 @@ final class LockedRun
 				return $work();
 			}
 		} finally {
-			$this->releaseAll();
+			try {
+				$this->reportMissedInterruption();
+			} finally {
+				$this->releaseAll();
+			}
 		}
 		return $refuse($busy);
 	}
@@ -256,10 +260,19 @@ final class LockedRun
 			foreach (array_slice($this->held, 0, -1) as $one) {
 				$one->hasOutlastedWork = $one->running->lock->isHeld();
 			}
-			// Report only now, because a job may run synchronously as well as in a worker without any harm.
-			if ($guarded->whyNotInterrupted !== null && WorkReports::asksForInterruption($this->terms)) {
-				Reporter::log(WorkReports::notInterrupted($this->work, $guarded->whyNotInterrupted));
-			}
+		}
+	}
+
+	/**
+	 * Logs that the work has lost a lock and could not be interrupted. Without a loss, nothing is logged, because a job
+	 * may run synchronously as well as in a worker without any harm. Call this outside fence(), which would reject a
+	 * log listener's write to the database.
+	 */
+	private function reportMissedInterruption(): void
+	{
+		$reason = $this->guarded?->whyNotInterrupted;
+		if ($reason !== null && WorkReports::asksForInterruption($this->terms)) {
+			Reporter::log(WorkReports::notInterrupted($this->work, $reason));
 		}
 	}
 

@@ -6,8 +6,10 @@ namespace RedisLock\Laravel\Tests\Jobs;
 
 use App\Jobs\ScriptedJob;
 use App\Models\Counter;
+use Illuminate\Log\Events\MessageLogged;
 use Illuminate\Support\Facades\Bus;
 use Illuminate\Support\Facades\Cache;
+use Illuminate\Support\Facades\Log;
 use InvalidArgumentException;
 use PHPUnit\Framework\Attributes\TestWith;
 use RedisLock\Laravel\Fenced;
@@ -51,6 +53,28 @@ final class JobListTest extends RunTestCase
 		};
 		$locks = (new Fenced(['a', 'b']))->fenceWrites(false)->expireAfter(1);
 		$this->assertThrows(fn () => $this->runSynchronously($work, [$locks]), LostException::class, "\"$lost\"");
+	}
+
+	/** The job has finished undisturbed, so a log listener's write must not get it rejected. */
+	public function testAMissedInterruptionIsLoggedOutsideTheFence(): void
+	{
+		Log::listen(static function (MessageLogged $event) use (&$isLogged): void {
+			if (str_contains($event->message, 'interruptAfter()')) {
+				$isLogged = self::add(Counter::find(2)) === 1;
+			}
+		});
+		$work = function (ScriptedJob $job): void {
+			self::add();
+			$this->overtake();
+			Cache::lock('counter:1')->forceRelease();
+			Cache::lock('counter:1', 600)->get();
+			$job->renewFence();
+		};
+		// A class of its own, because each process logs the report only once for a class.
+		Bus::dispatchNow(new class ($work, [Fenced::writes('counter:1')->interruptAfter(5)]) extends ScriptedJob {
+		});
+		$this->assertTrue($isLogged);
+		$this->assertCounters(11, 1);
 	}
 
 	public function testItsModelsAreReloaded(): void
