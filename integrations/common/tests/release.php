@@ -89,7 +89,8 @@ function check_hang(string $dsn, array $servers): void
 	$client = new Client($dsn, 'test:', timeout: 3.0);
 	$names = ['a:1', 'a:2', 'a:3'];
 	$seen = run_list($client, $names, static fn () => null, static fn ($name) => $name === 'a:3' && $signal('STOP'));
-	same([true, 0, 0], [$seen['threw'] ?? false, $seen['failed'], $seen['retried']], 'no release waits after an acquire');
+	$outcome = [$seen['threw'] ?? false, $seen['failed'], $seen['retried']];
+	same([true, 0, 0], $outcome, 'no release waits after an acquire');
 	$signal('CONT');
 	wait_until(static fn () => $held(['a:1', 'a:2']) === [], 'the earlier locks are free', every: 0.05);
 }

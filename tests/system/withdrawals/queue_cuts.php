@@ -89,7 +89,7 @@ function cut_each_packet(Bank $bank, string $form, Closure $trial): array
 	}
 }
 
-/** The victim's job finds its lock held. It does so for the second time, because a snoozed job has more queries then. */
+/** The victim's job finds its lock held for the second time, because a snoozed job has more queries then. */
 function cut_contended_job(Bank $bank, string $form, Worker $victim, Closure $resume): bool
 {
 	$bank->dispatch([$holder] = $bank->open(1), $form);

@@ -8,14 +8,17 @@ use Closure;
 use RedisLock\Common\Support\Printable;
 
 /**
- * Adds the snoozed jobs or messages to the output of `ls` and `inspect`. The CLI cannot count them, because they wait in
- * the framework's queues.
+ * Adds the snoozed jobs or messages to the output of `ls` and `inspect`. The CLI cannot count them, because they wait
+ * in the framework's queues.
  *
  * @internal
  */
 final class SnoozedSummary
 {
-	/** With these options, the output is for a program, or is not about the application's locks. */
+	/**
+	 * Matches the options that get no summary, because the output is then for a program, or is not about the
+	 * application's locks.
+	 */
 	private const OTHER_PURPOSE = '/^(-[^-]*[hjps]|--(help|json|prefix|servers|test))/';
 
 	/**
@@ -60,7 +63,7 @@ final class SnoozedSummary
 	public function lines(ToolProcess $tool, array $words, #[\SensitiveParameter] array $environment): array
 	{
 		$lines = [];
-		// The CLI would leave out a lock for which only snoozed work waits.
+		// Remove --waiting, because the CLI would otherwise leave out a lock for which only snoozed work waits.
 		$words = array_values(array_diff($words, ['--waiting']));
 		foreach ($this->counts === [] ? [] : $tool->records($words, $environment) as $lock) {
 			$name = isset($lock['name_base64']) ? base64_decode($lock['name_base64']) : $lock['name'] ?? '';
@@ -69,7 +72,7 @@ final class SnoozedSummary
 			}
 		}
 		$none = $this->counts === [] ? ': none' : ': only for other locks';
-		// The CLI has just said "no waiter" about the same locks.
+		// Explain in the heading how this work waits, because the CLI has just printed "no waiter" for the same locks.
 		$heading = $this->subject . ($lines === [] ? $none : ', which wait without a process:');
 		return ['', $heading, ...$lines, ...$this->warnings()];
 	}

@@ -11,7 +11,8 @@ use RedisLock\LostException;
 use RedisLock\ServerException;
 
 /**
- * Says why a call has failed. Only Refusal may let the message of an exception decide anything.
+ * Tells why a call to Redis has failed. Apart from the class Refusal, no code may base a decision on an exception's
+ * message.
  *
  * @internal
  */
@@ -21,7 +22,7 @@ final class Cause
 
 	private const GONE = 'the lock has been lost, and another process may now hold it';
 
-	/** Whether a restart or a failover can cause this failure, and end it. */
+	/** Whether the failure may come from a restart or a failover, and may therefore end by itself. */
 	public static function isTransient(FailureException $failure): bool
 	{
 		return !$failure instanceof ServerException || in_array($failure->redisCode, self::TRANSIENT_CODES, true);
@@ -45,7 +46,7 @@ final class Cause
 			}
 			return null;
 		} catch (LostException $loss) {
-			// The caller's sentence already says that the lock is lost, and this message would only repeat that.
+			// Replace the general message, because the caller's own sentence already says that the lock is lost.
 			return str_ends_with($loss->getMessage(), self::GONE) ? 'A renewal found it gone' : $loss->getMessage();
 		}
 	}

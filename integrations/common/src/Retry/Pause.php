@@ -9,8 +9,9 @@ use WeakMap;
 use WeakReference;
 
 /**
- * Says when the checkpoints of lost locks leave a failing Redis alone. A stalled Redis must not cost each query a
- * timeout, but one that has recovered may know of a rival.
+ * Decides for how long the checkpoints of a lost lock stop asking Redis after a failure. Asking a stalled Redis at each
+ * checkpoint would cost each query a timeout. The pause must end, though, because a Redis that has recovered may know
+ * of a rival.
  *
  * All lost locks of a client share one pause, so that a list waits no longer for Redis than one lock does.
  *
@@ -23,16 +24,23 @@ final class Pause
 
 	private const LONGEST_SECONDS = 5.0;
 
-	/** Checkpoints that follow each other so closely leave a rival hardly any time. */
+	/**
+	 * Checkpoints that are at most this many seconds apart count as a burst. A rival has hardly any time between them.
+	 */
 	private const BURST_SECONDS = 0.02;
 
-	/** Until failures have taken this long in all, only the checkpoints of a burst pause. */
+	/**
+	 * Until the failures have taken this many seconds in total, the pause only applies to the checkpoints of a burst.
+	 */
 	private const PATIENCE_SECONDS = 10.0;
 
-	/** @var WeakMap<LockProvider, WeakReference<self>>|null weak, so that the next job begins without a pause */
+	/**
+	 * @var WeakMap<LockProvider, WeakReference<self>>|null each client's pause. The reference is weak, so that the next
+	 *        job begins without a pause
+	 */
 	private static ?WeakMap $all = null;
 
-	/** In seconds of the monotonic clock, as all times here. */
+	/** In seconds of the monotonic clock, like all times in this class. */
 	public float $lastCheckpointAt = 0.0;
 
 	private float $until = 0.0;

@@ -17,9 +17,9 @@ use RedisLock\RedisLockError;
 use SensitiveParameterValue;
 
 /**
- * Decides whether work goes on after the loss of its lock, and acquires that lock again. Only a rival stops the work:
- * somebody who has had the lock since, or has broken it. Redis knows of both, because it keeps the last fencing token.
- * While Redis cannot tell, the fence table stands in for it.
+ * Decides whether work may continue after the loss of its lock, and acquires the lock again. The work only stops for a
+ * rival, which is somebody who has held the lock since the loss, or has released it by force. Redis knows of both kinds
+ * of rival, because it keeps the last fencing token. While Redis cannot tell, this class asks the fence table instead.
  *
  * The work must keep its first fencing token. With the new one, it could overwrite a holder that Redis has forgotten.
  *
@@ -29,7 +29,7 @@ final class Reacquisition
 {
 	private readonly int $process;
 
-	/** In seconds of the monotonic clock, as the next. */
+	/** This time and the next one are in seconds of the monotonic clock. */
 	private readonly float $firstAcquiredAt;
 
 	private float $lastAcquiredAt;
@@ -37,10 +37,13 @@ final class Reacquisition
 	/** Null until the lock is lost, and after end(). */
 	private ?Pause $pause = null;
 
-	/** The owner token of the last acquisition, which the lock object hides once its lease has ended. */
+	/**
+	 * The owner token of the last acquisition. We keep a copy, because the lock object hides the token once its TTL has
+	 * ended.
+	 */
 	private SensitiveParameterValue $token;
 
-	/** The last fencing token that we have used up. */
+	/** The last fencing token that one of our own acquire() calls has used. */
 	private int $fence;
 
 	private ?SuccessorCheck $table = null;
@@ -52,13 +55,16 @@ final class Reacquisition
 
 	private bool $isAsking = false;
 
-	/** An acquire() got no reply, so the last fencing token in Redis may be our own, and the table has to decide. */
+	/**
+	 * Whether an acquire() got no reply. The last fencing token in Redis may then be our own, so only the fence table
+	 * can show a rival.
+	 */
 	private bool $isUnanswered = false;
 
 	/**
-	 * Create it just after the lock was acquired.
+	 * Create this object just after the lock was acquired.
 	 *
-	 * @param string $name that of the lock, for $client
+	 * @param string $name the lock's name, as $client knows it
 	 * @param float $renewFor after so many seconds the work may hang, so it does not get the lock again
 	 * @param Closure(): mixed $report called whenever the lock has been acquired again
 	 */
@@ -76,16 +82,20 @@ final class Reacquisition
 		$this->fence = (int) $lock->fence();
 	}
 
-	/** Call it for work whose writes are fenced. Other work stops if Redis cannot be asked. */
+	/**
+	 * Lets the fence table decide while Redis cannot be asked. Call it for work whose writes are fenced. Work without
+	 * fenced writes stops in that case.
+	 */
 	public function relyOn(SuccessorCheck $table): void
 	{
 		$this->table = $table;
 	}
 
 	/**
-	 * Call it for a semaphore, which has no fence table of its own.
+	 * Lets the work of a semaphore continue in an outage if another lock fences that work. A semaphore has no fence
+	 * table of its own.
 	 *
-	 * @param Closure(): bool $isFenced whether another lock fences the work now, so that it may go on in an outage
+	 * @param Closure(): bool $isFenced whether another lock fences the work now
 	 */
 	public function relyOnOtherLock(Closure $isFenced): void
 	{
@@ -107,17 +117,18 @@ final class Reacquisition
 	}
 
 	/**
-	 * Call it at a checkpoint that finds the lock lost.
+	 * Returns whether the work may continue. Call it at a checkpoint that finds the lock lost.
 	 *
-	 * @param bool $needsLock the work will be interrupted unless it holds the lock, and a checkpoint is the cleaner end
+	 * @param bool $needsLock true if the work will be interrupted unless it holds the lock. Stopping at this checkpoint
+	 *        is then cleaner than the interruption
 	 */
 	public function mayGoOn(bool $needsLock = false): bool
 	{
-		// A login callback, a listener or a log handler can reach a checkpoint while we ask.
+		// Avoid a recursion: a login callback, a listener or a log handler can reach a checkpoint while we ask Redis.
 		if ($this->isAsking) {
 			return true;
 		}
-		// A forked child inherits the checkpoints, but the lock remains its parent's.
+		// Check the process too: a forked child inherits the checkpoints, but the lock still belongs to its parent.
 		if ($this->isEnded || $this->lock->wasInterrupted() || $this->process !== Host::processId()) {
 			return false;
 		}
@@ -175,12 +186,12 @@ final class Reacquisition
 	private function askRedis(): bool
 	{
 		$isOverdue = $this->isOverdue();
-		// The lease may only be at risk.
+		// Try a renewal first, because the lock may only be close to its expiry, and not lost yet.
 		if (!$isOverdue && $this->lock->isHeld() && $this->lock->renew()) {
 			return true;
 		}
 		$state = $this->client->inspect($this->name, details: true);
-		// The table also knows a successor that Redis has forgotten.
+		// Ask the fence table too, because it also knows a later holder that Redis has forgotten.
 		if ($this->showsRival($state) || $this->table?->findsSuccessor(mayConnect: false)) {
 			$this->end();
 			return false;
@@ -188,11 +199,13 @@ final class Reacquisition
 		if ($isOverdue) {
 			return true;
 		}
-		// Only its details prove that the holder is not another library, which would still be working.
+		// Require holder details, because only they prove that the old holder is not another library, which would still
+		// be working.
 		if ($this->isOutdated($state) && isset($state['details'])) {
 			$this->client->release($this->name, (string) $state['token']);
 		}
-		// Until an outdated lock expires, it keeps rivals out in our place.
+		// Continue without the lock if an outdated holder's key blocks us, because that key also keeps rivals out until
+		// it expires.
 		if (!$this->acquire() && !$this->isOutdated($state)) {
 			$this->end();
 		}
@@ -204,13 +217,14 @@ final class Reacquisition
 	{
 		$fence = $this->fence;
 		if ($this->isSemaphore) {
-			// Other holders are no rivals while there is room, which only acquire() can tell.
+			// Do not count the other holders of a semaphore as rivals. They are harmless while a slot is free, and only
+			// acquire() can tell whether one is.
 			return ($state['broken'] ?? 0) > $fence || ($this->isOverdue() && $state['fence'] > $fence);
 		}
 		if ($this->isUnanswered && !$this->isOverdue()) {
 			return false;
 		}
-		// Another library's lock has no fencing token.
+		// Compare the owner tokens too, because another library's lock has no fencing token.
 		$isOtherHolder = $state['held'] && $state['token'] !== $this->token->getValue() && !$this->isOutdated($state);
 		return $isOtherHolder || ($state['fence'] > $fence && !$this->isUnanswered);
 	}
@@ -228,7 +242,8 @@ final class Reacquisition
 
 	private function acquire(): bool
 	{
-		// Work that hangs must not keep its lock for longer than without the loss.
+		// Limit the renewal to the time that is left, so that work that hangs keeps its lock no longer than it would
+		// have without the loss.
 		// @phpstan-ignore function.alreadyNarrowedType (the polyfill, which renews nothing, lacks the method)
 		if (method_exists(Internal::class, 'limitRenewal')) {
 			Internal::limitRenewal($this->lock, $this->firstAcquiredAt + $this->renewFor - self::now());
@@ -250,16 +265,20 @@ final class Reacquisition
 		return true;
 	}
 
-	/** The attempt may have used up a fencing token, which must not pass for that of a rival. */
+	/**
+	 * Accounts for a fencing token that the failed attempt may have used, so that we do not mistake that token for a
+	 * rival's.
+	 */
 	private function afterFailedAcquire(FailureException|LostException $failure): void
 	{
-		// Work without fenced writes stops anyway.
+		// Skip work without fenced writes, because such work stops after this failure anyway.
 		if ($this->table === null || $failure instanceof ConnectionException) {
 			return;
 		}
 		$this->isUnanswered = true;
 		if ($failure instanceof LostException || !Cause::mayHaveRun($failure)) {
-			// Nothing of ours is still on its way, so any token after this one is a rival's.
+			// Count the current fencing token as ours. None of our commands is still in flight, so any later token is a
+			// rival's.
 			$this->fence = max($this->fence, (int) $this->client->inspect($this->name)['fence']);
 			$this->isUnanswered = false;
 		}

@@ -8,9 +8,11 @@ use RedisLock\LockProvider;
 use ValueError;
 
 /**
- * Says in Redis that jobs or messages may be snoozed for a lock, so that the release of any other lock reads no queue.
+ * A flag in Redis that says that jobs or messages may be snoozed for a lock. When a lock without this flag is released,
+ * nobody needs to search the queue.
  *
- * The flag is itself a lock, because a client stores nothing else. All workers share its owner token.
+ * The flag is itself stored as a lock, because a Client can store nothing else. All workers use the same owner token
+ * for it.
  *
  * @internal
  */

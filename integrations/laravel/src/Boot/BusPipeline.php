@@ -16,8 +16,8 @@ use function is_object;
 use function method_exists;
 
 /**
- * Gives the bus the locks of a job whose middleware Laravel skips. A pipe for all jobs would make an empty job a tenth
- * more expensive.
+ * Applies a job's Fenced middleware in the bus when Laravel skips the job's middleware. This class replaces the bus's
+ * pipeline, because an ordinary pipe would run for all jobs, and make an empty job a tenth more expensive.
  *
  * Such a job, as one under Bus::dispatchNow(), gets no lock in these cases:
  * - Its middleware() method throws there.
@@ -34,7 +34,8 @@ final class BusPipeline extends Pipeline
 	}
 
 	/**
-	 * The locks go first, so that they surround another pipe's transaction. The bus has no method for that.
+	 * Installs this pipeline in the bus, which has no method for putting a pipe first. The locks must come first, so
+	 * that they surround a transaction that another pipe starts.
 	 *
 	 * @param Closure(object): array<object> $locksOf
 	 */
@@ -45,7 +46,7 @@ final class BusPipeline extends Pipeline
 			$pipeline->setValue($bus, new self($container, $locksOf));
 			return;
 		}
-		// A subclass may run its pipes in its own way.
+		// Use an ordinary pipe for a subclass of the bus, because a subclass may run its pipes in its own way.
 		$first = static fn (mixed $job, Closure $next): mixed =>
 			(new self($container, $locksOf))->send($job)->through([])->then($next);
 		$bus->pipeThrough([$first, ...(new ReflectionProperty(Bus::class, 'pipes'))->getValue($bus)]);
@@ -62,7 +63,7 @@ final class BusPipeline extends Pipeline
 			if ($queued === null || ($queued instanceof SyncJob && $queued->getRawBody() === '[]')) {
 				$pipes = $this->pipes;
 				$this->pipes = [...($this->locksOf)($job), ...$pipes];
-				// Its middleware() may have sent another job through this object.
+				// Set the job again, because its middleware() method may have sent another job through this pipeline.
 				$this->passable = $job;
 			}
 		}

@@ -15,7 +15,7 @@ use RedisLock\Laravel\UserReload\BeforeLock;
 use RedisLock\Laravel\UserReload\RouteUsers;
 
 /**
- * Follows the router, to prepare a request whose route has a lock.
+ * Listens to the router's events, in order to prepare a request whose route has a lock.
  *
  * FencedRoute is moved before the bindings during a request. The other middleware is never reordered, even after
  * priority(). route:list shows FencedRoute where the application has listed it.
@@ -29,9 +29,10 @@ final class RouteListeners
 	{
 		$events->listen(RouteMatched::class, static fn (RouteMatched $event) => self::place($middleware, $event));
 		if (app()->runningInConsole()) {
-			// Only a test has a user before its request.
+			// Look for a user when the request is bound. Only in a test is there a user that early.
 			app()->rebinding('request', static function ($app, mixed $request): void {
-				// Octane also gives its original application a request, while the current one is an emptied copy.
+				// Ignore any application but the current one. Octane also gives its original application a request,
+				// while the current application is an emptied copy.
 				if ($request instanceof Request && $app === app() && $app->resolved('auth')) {
 					BeforeLock::rememberUsers($request, RouteUsers::usersOfGuards());
 				}
@@ -40,7 +41,8 @@ final class RouteListeners
 	}
 
 	/**
-	 * Every request passes here, so this loads no further class unless the route has a lock.
+	 * Moves the lock's middleware before the bindings. Every request passes here, so no further class is loaded unless
+	 * the route has a lock.
 	 *
 	 * @param class-string $middleware
 	 */

@@ -13,7 +13,7 @@ use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 
 /**
- * The setting redislock.task_lease, and the reports for a task that cannot have it.
+ * Reads the setting redislock.task_lease, and creates the reports for tasks to which the setting cannot be applied.
  *
  * @internal
  */
@@ -21,7 +21,8 @@ final class TaskLease
 {
 	public static function isOn(): bool
 	{
-		// With an invalid value, the first task fails. Code that runs no task does not.
+		// Treat an invalid value as on, without throwing. The first task then fails, but code that runs no task does
+		// not.
 		return Settings::ifValid(static fn (): bool => Settings::seconds('task_lease') !== null) ?? true;
 	}
 
@@ -43,13 +44,13 @@ final class TaskLease
 		Log::warning('A task lost its lock, so another run may have overlapped it', Printable::context($context));
 	}
 
-	/** Why this process cannot renew the lock of any task. */
+	/** Returns the reason why this process cannot renew the lock of any task, or null if it can. */
 	public static function ofProcess(): ?Report
 	{
 		if (!Capabilities::renews()) {
 			return self::because('the polyfill cannot renew in the background', 'Install the redislock extension');
 		}
-		// These tasks have no checkpoints at which to fetch a new password.
+		// Rule out a login callback, because these tasks have no checkpoints at which to fetch a new password.
 		return config('redislock.login') === null ? null : self::because(
 			'renewal could stop when the password from redislock.login expires',
 			'Remove redislock.login if config/database.php has a password that does not expire',
@@ -74,7 +75,8 @@ final class TaskLease
 	public static function ofDriver(string $store, string $detail, string $move): Report
 	{
 		$reason = "the driver of the cache store \"$store\" is not \"redislock\"$detail";
-		// Our driver has the same keys as Laravel's, unless a "servers" option sends them elsewhere.
+		// Check whether a change of driver would move the locks. Our driver uses the same keys as Laravel's "redis"
+		// driver, unless a "servers" option sends them elsewhere.
 		if (config("cache.stores.$store.driver") !== 'redis' || config("cache.stores.$store.servers")) {
 			return self::untilLocksMove($reason, $move);
 		}
@@ -91,7 +93,9 @@ final class TaskLease
 		);
 	}
 
-	/** @param string $change gives the tasks other locks than those that the running ones hold */
+	/**
+	 * @param string $change a change of configuration after which new tasks use other locks than the running tasks hold
+	 */
 	public static function untilLocksMove(string $reason, string $change): Report
 	{
 		return self::because($reason, ConfigReports::STOP_FIRST . $change);

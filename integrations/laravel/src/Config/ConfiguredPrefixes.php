@@ -8,8 +8,8 @@ use Illuminate\Contracts\Config\Repository;
 use InvalidArgumentException;
 
 /**
- * The key prefixes that the application had before its own code ran. They follow APP_NAME and Laravel's version, so
- * they say nothing about whose data a job changes, and name no tenant.
+ * The key prefixes that the application had before its own code ran. These prefixes come from APP_NAME and Laravel's
+ * version, so they do not identify a tenant, or say whose data a job changes.
  *
  * A prefix that a service provider sets counts as a tenant's, unless that provider registers before ours, or
  * config:cache has stored the prefix.
@@ -45,7 +45,7 @@ final class ConfiguredPrefixes
 		try {
 			$start = ConnectionSettings::of($this->redis, $connection)->prefix();
 		} catch (InvalidArgumentException) {
-			// A provider has added this connection, which then inherits the prefix of all connections.
+			// Use the prefix that all connections inherit, because a provider has added this connection later.
 			$start = $this->redis['options']['prefix'] ?? '';
 		}
 		$ends = [$this->cache['prefix'] ?? '', ...array_column((array) ($this->cache['stores'] ?? []), 'prefix')];

@@ -51,7 +51,7 @@ final class CacheCheck
 		}
 		$chosen = Env::get('CACHE_STORE');
 		if (!in_array($default, $ours, true) && !config('redislock.store') && in_array($chosen, $ours, true)) {
-			// Laravel's file read CACHE_DRIVER before version 11.
+			// Point out the old variable: config/cache.php read CACHE_DRIVER before Laravel 11.
 			$hints[] = new Finding(
 				'cache-driver',
 				'hint',

@@ -19,9 +19,9 @@ use RedisLock\Laravel\Reload\MissingModel;
 use RedisLock\Laravel\Reload\Restorations;
 use RedisLock\Laravel\Reload\UnreachableOrigin;
 use RedisLock\Laravel\Requeueing\Contention;
-use RedisLock\Laravel\Requeueing\Snoozing;
 use RedisLock\Laravel\Requeueing\Redelivery;
 use RedisLock\Laravel\Requeueing\Requeue;
+use RedisLock\Laravel\Requeueing\Snoozing;
 use RedisLock\Laravel\Requeueing\WakeUps;
 use RedisLock\Laravel\Support\Rescue;
 
@@ -41,10 +41,15 @@ use RedisLock\Laravel\Support\Rescue;
  */
 final class Admission
 {
-	/** Another holder came between the job's models and its lock. */
+	/**
+	 * Whether somebody else has held one of the locks since Laravel restored the job's models, which may therefore be
+	 * stale.
+	 */
 	public bool $hasWaited = false;
 
-	/** The lock that the job has asked for last. If the job is turned away, it is the busy one. */
+	/**
+	 * The name of the lock that the job has asked for last. If the job does not get its locks, this is the busy one.
+	 */
 	private string $lock;
 
 	/** @var array<Snoozing> by the name of the lock */
@@ -91,7 +96,8 @@ final class Admission
 		$snoozing = $this->snoozing($lock->name);
 		$fence = null;
 		if ($wait > 0 && !$this->hasWaited && $this->mayHaveQueuedModels()) {
-			// Only a first try without a wait tells whether another holder came in between.
+			// Try once without waiting, because only that shows whether somebody else holds the lock, and may be
+			// changing the job's models.
 			$fence = $lock->acquire(0.0);
 			$this->hasWaited = $fence === null;
 		}
@@ -107,13 +113,17 @@ final class Admission
 		return $fence !== null;
 	}
 
-	/** Call it when the job holds none of its locks any more. */
+	/** Requeues, drops or fails a job whose lock is busy. Call it after the job has released all its other locks. */
 	public function settleWithoutLock(): void
 	{
-		if ($this->contention?->refunds > 0) {
-			// Wake a job for each other lock, because this job may have been woken for one that it has not reached.
-			foreach ($this->wakeUps === null ? [] : array_diff($this->terms->names, [$this->lock]) as $other) {
-				$this->wakeUps->add($this->snoozing($other)->jobs);
+		if ($this->wakeUps !== null && $this->contention?->refunds > 0) {
+			// Wake a snoozed job for each other lock of the list. This job may have been woken for one of those locks,
+			// and must pass that turn on.
+			foreach (array_diff($this->terms->names, [$this->lock]) as $other) {
+				$snoozing = $this->snoozing($other);
+				if ($snoozing !== null) {
+					$this->wakeUps->add($snoozing->jobs);
+				}
 			}
 		}
 		$name = $this->terms->limit === null ? $this->lock : "$this->lock:semaphore";
@@ -144,22 +154,26 @@ final class Admission
 		} elseif (!$this->terms->dropsIfHeld || $queued === null) {
 			$this->requeue()->withBackoff($this->contention);
 		} else {
-			// This queue cannot record that the job has had its lock, so dontRelease() could drop its next delivery.
+			// Fail the job. This queue cannot record that the job has had its lock, so dontRelease() could drop the
+			// job's next delivery.
 			$this->requeue()->whenSafe($queued, static fn () => $queued->fail($cause), forModels: true);
 		}
 	}
 
-	/** Call it before the release of the lock. */
+	/** Records that the job has succeeded. Call it before the lock is released. */
 	public function recordSuccess(): void
 	{
 		$this->redelivery?->recordEnd();
 	}
 
-	/** Not a synchronous job: it runs with a warning if its models cannot be reloaded, whether it has waited or not. */
+	/**
+	 * Whether it matters for the job's models that the job has waited. It does not matter for a synchronous job, which
+	 * runs with a warning in any case if its models cannot be reloaded.
+	 */
 	private function mayHaveQueuedModels(): bool
 	{
 		$queued = $this->job->job ?? null;
-		// The FakeJob of Laravel 11 lacks the contract.
+		// Check for the contract, because the FakeJob of Laravel 11 does not implement it.
 		$isQueued = $queued instanceof JobContract && MockedJob::filter($queued) && !$queued instanceof SyncJob;
 		return $queued === null || ($isQueued && Restorations::of($queued)->all !== []);
 	}
@@ -173,14 +187,15 @@ final class Admission
 		} elseif (!$this->terms->dropsIfHeld || JobLabel::mayBe($this->job, $holder)) {
 			$this->requeue()->withBackoff($this->contention);
 		} else {
-			// Laravel deletes a job that nobody has released.
+			// Do nothing, because Laravel deletes a job that nobody has released.
 			return 'deleted';
 		}
 		return 'requeued';
 	}
 
 	/**
-	 * It never throws, because Laravel would then fail a job that is already back in its queue, or retry a dropped one.
+	 * Logs that the job has found its lock held, and fires FencedJobSkipped. This never throws, because Laravel would
+	 * then fail a job that is already back in its queue, or retry a dropped job.
 	 *
 	 * @param 'requeued'|'deleted'|'failed' $outcome
 	 */
@@ -196,7 +211,10 @@ final class Admission
 		Rescue::run(static fn () => event(new FencedJobSkipped($job, $lock, $outcome)));
 	}
 
-	/** A job that returns for current models uses no try, whatever its terms. */
+	/**
+	 * Returns a Contention even if the job's options give it none, because a job that is requeued to get current models
+	 * never uses a try.
+	 */
 	private function contentionOrDefault(): ?Contention
 	{
 		return $this->contention ?? Contention::byDefault(JobLabel::queued($this->job));
@@ -207,13 +225,17 @@ final class Admission
 		return new Requeue($this->job, $this->terms, $this->lock, $this->snoozing($this->lock), $this->caller);
 	}
 
-	/** Call it before the job runs, because the job may switch the store to another tenant. */
+	/**
+	 * Returns the Snoozing for this lock, or null if the job cannot be snoozed. Call it before the job runs, because
+	 * the job may switch the store to another tenant.
+	 */
 	private function snoozing(string $name): ?Snoozing
 	{
-		if ($this->wakeUps === null) {
+		if ($this->wakeUps === null || $this->contention === null || $this->store === null) {
 			return null;
 		}
 		$longestDelay = min($this->terms->delays()[1], 86400);
-		return $this->snoozings[$name] ??= new Snoozing($this->contention, $this->caller, $this->store, $name, $longestDelay);
+		return $this->snoozings[$name]
+			??= new Snoozing($this->contention, $this->caller, $this->store, $name, $longestDelay);
 	}
 }

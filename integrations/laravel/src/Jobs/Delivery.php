@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Jobs;
 
 use Closure;
+use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Database\QueryException;
 use Illuminate\Queue\Jobs\Job;
 use Illuminate\Queue\Jobs\SyncJob;
@@ -31,13 +32,17 @@ use RedisLock\Laravel\Requeueing\Contention;
 use RedisLock\Pdo\CannotFenceException;
 
 /**
- * One pass of a job through Fenced. It adds the job's queue and its models to a LockedRun.
+ * One pass of a job through the Fenced middleware. LockedRun takes the locks, and this class adds the requeueing of the
+ * job and the reload of its models.
  *
  * @internal
  */
 final class Delivery
 {
-	/** How often a job asks for the locks of its list before it is snoozed, because other jobs need its worker. */
+	/**
+	 * How many rounds a job tries to get all locks of its list before it is snoozed. The limit frees the worker for
+	 * other jobs.
+	 */
 	private const MAX_ROUNDS = 5;
 
 	/** In seconds. */
@@ -69,7 +74,8 @@ final class Delivery
 		$entry = JobLabel::queued($this->job);
 		// Decode the payload only here, because Laravel's job decodes it again for each question.
 		$payload = (array) $entry?->payload();
-		// Before the lock, so that an unsupported queue shows in the first job, and not only under load.
+		// Check the queue before taking the lock, so that an unsupported queue fails the first job, and not only a job
+		// that finds its lock busy.
 		$contention = Admission::contentionOf($this->queued, $this->terms, $payload);
 		JobRun::recordWorker($this->caller);
 		$run = $this->prepare($entry, $payload);
@@ -77,7 +83,8 @@ final class Delivery
 		$isQueuedList = count($this->terms->names) > 1 && $entry !== null && !$entry instanceof SyncJob;
 		$turnWait = $isQueuedList ? $this->turnWait($run, $entry, $contention) : null;
 		$acquire = function (Acquisition $lock, float $wait) use ($run, $admission, $entry, $turnWait): bool {
-			// Waiting for the caller's lock is useless. Still try it, because the name may mean a lock in another store.
+			// Do not wait for a lock that the job's caller holds, because the caller cannot release it meanwhile. Still
+			// try once, because the same name may mean a lock in another store.
 			$isBlocked = $this->mayFollowCaller($run, $lock->name, $entry)
 				|| ($this->queued instanceof SyncJob && $run->isHeldByRoute($lock->name));
 			$wait = $isBlocked ? 0.0 : $wait;
@@ -89,22 +96,24 @@ final class Delivery
 			$acquire,
 			fn (): mixed => $this->runJob($run, $admission, $next, $minHold),
 			fn (string $busy) => $this->settleWithoutLock($run, $admission, $busy, $entry),
-			// Other jobs keep trying until their wait ends, because they would throw, be dropped or not be woken.
+			// Limit the rounds only for a job that can be snoozed. Any other job keeps trying until its wait ends,
+			// because it would then throw, be dropped, or never be woken.
 			$isQueuedList && $this->terms->snoozes() ? self::MAX_ROUNDS : PHP_INT_MAX,
 			$turnWait,
 		);
 	}
 
 	/**
-	 * A job that has returned from its queue keeps each lock of its list while it waits for the next, because they may
-	 * never be free at once. Its wait grows with its time in the queue, until it outlasts the jobs that overtake it.
+	 * Returns how long a job that has come back from its queue waits for each lock of its list. Such a job keeps each
+	 * lock while it waits for the next, because the locks may never be free at the same moment. The wait grows with the
+	 * job's time in the queue, until it is longer than the jobs that keep taking the locks first.
 	 *
 	 * @return float|null seconds for each lock, or null at the job's first delivery
 	 */
 	private function turnWait(LockedRun $run, Job $entry, ?Contention $contention): ?float
 	{
 		if ($contention === null) {
-			return $entry->attempts() > 1 ? $run->wait : null;
+			return $entry instanceof JobContract && $entry->attempts() > 1 ? $run->wait : null;
 		}
 		if ($contention->refunds === 0) {
 			return null;
@@ -130,7 +139,10 @@ final class Delivery
 		return $result;
 	}
 
-	/** Returns null if the job can start. The reload comes first, because its claim proves that the table is there. */
+	/**
+	 * Reloads the job's models, checks the fence table, and returns null if the job can start. The reload comes first,
+	 * because it may write to the fence table, which saves the separate check.
+	 */
 	private function prepareJob(LockedRun $run, Admission $admission): MissingModel|UnreachableOrigin|null
 	{
 		try {
@@ -160,12 +172,14 @@ final class Delivery
 	{
 		$worker = app(WorkerTimeout::class);
 		$timed = $this->queued === null ? $entry : MockedJob::filter($this->queued);
-		// Ask any other class only once, because a test's mock may count the calls.
+		// Read the timeout from the payload for Laravel's own job classes. Ask any other class only once, because a
+		// test's mock may count the calls.
 		$isStock = Contention::knows($timed) || get_debug_type($timed) === SyncJob::class;
 		$timeout = $isStock ? $payload['timeout'] ?? null : $timed?->timeout();
 		$limit = TimeLimit::ofJob($timed, $timeout, $worker);
 		if ($this->queued === null) {
-			// A job without InteractsWithQueue also has a timeout, which a lease without renewal must outlast.
+			// Keep the timeout for a job without InteractsWithQueue too, because a lock that is not renewed must
+			// outlast that timeout.
 			return $limit->asOpen();
 		}
 		if ($timed !== null) {
@@ -184,7 +198,7 @@ final class Delivery
 		if ($isSynchronous) {
 			$run->refuseUnderRoute($busy);
 		}
-		// Spare a queued job, because it returns to its queue, and runs once the lock is free.
+		// Do not warn about a queued job, because it returns to its queue, and runs once the lock is free.
 		if ($isSynchronous || $this->queued === null) {
 			WorkReports::checkRefusal($this->work, $this->terms, $busy, $run->wait);
 		}
@@ -192,7 +206,9 @@ final class Delivery
 	}
 
 	/**
-	 * The caller of dispatchSync() may rely on the job's outcome, and dontRelease() may be meant to end a recursion.
+	 * Whether a job on a test's "sync" queue may be postponed until its caller releases this lock. A job from
+	 * dispatchSync() may not, because its caller may rely on the outcome. Nor may a job with dontRelease(), which may
+	 * be meant to end a recursion, unless a route holds the lock.
 	 *
 	 * @phpstan-assert-if-true =SyncJob $entry
 	 */
@@ -209,7 +225,10 @@ final class Delivery
 		return $queued !== null && ($queued->hasFailed() || $queued->isReleased());
 	}
 
-	/** Its queue gives a job that outlives retry_after to a second worker, which does all its work again. */
+	/**
+	 * Warns if the job's timeout is not shorter than retry_after. The queue gives a job that runs for so long to a
+	 * second worker, which does all the work again.
+	 */
 	private static function warnOfSecondWorker(Job $queued, mixed $timeout): void
 	{
 		$after = $timeout === null ? null : Config::get("queue.connections.{$queued->getConnectionName()}.retry_after");

@@ -23,11 +23,14 @@ final class Acquisition
 {
 	public readonly string $name;
 
-	/** From LockedRun. Such a lock is not reported as lost if it expires while another release waits for Redis. */
+	/**
+	 * Whether the lock was still held when the work ended. LockedRun sets this, so that the lock is not reported as
+	 * lost if it expires while the release of another lock waits for Redis.
+	 */
 	public bool $hasOutlastedWork = false;
 
 	/**
-	 * @param RunningLock $running is on the stack from acquire() to release()
+	 * @param RunningLock $running is listed in RunningLock::all() from acquire() to release()
 	 * @param Store|null $store null if the lock is not in Redis
 	 */
 	public function __construct(
@@ -62,7 +65,7 @@ final class Acquisition
 	}
 
 	/**
-	 * Call it even if acquire() has failed.
+	 * Releases the lock if it was acquired, and cleans up. Call it even if acquire() has failed.
 	 *
 	 * @param float $minHold as for GuardedMutex::release()
 	 * @param bool $hasStoppedWork the work has been told of this lock's loss
@@ -97,7 +100,8 @@ final class Acquisition
 		}
 		$name = $this->name;
 		$kind = $this->work->kind;
-		// The claim keeps the first fencing token, also for work without fenced writes.
+		// Create the claim now, even for work without fenced writes, because the claim keeps the first fencing token if
+		// the lock is acquired again.
 		Fences::claim($this->running);
 		$isSemaphore = $this->running->limit !== null;
 		[$client, $key] = $isSemaphore

@@ -12,7 +12,7 @@ use RuntimeException;
 use Throwable;
 
 /**
- * The exception for work whose lock is held, and which has no queue to return to.
+ * Creates the exception for work that finds its lock held, and has no queue to return to.
  *
  * @internal
  */
@@ -29,7 +29,10 @@ final class Busy
 		return self::exception($name, $terms, self::outcomeOfCallback());
 	}
 
-	/** Whether the exception stands for a held lock. Without the extension, only a callback's message tells. */
+	/**
+	 * Whether the exception means that a lock was held. Without the extension, the exception has no class of its own,
+	 * so only a callback's exception is recognized, by its message.
+	 */
 	public static function is(Throwable $problem): bool
 	{
 		return class_exists(NotAcquiredException::class)
@@ -46,7 +49,8 @@ final class Busy
 
 	private static function exception(string $name, Terms $terms, string $outcome): Exception
 	{
-		// Tests and local development may have neither the extension nor the polyfill.
+		// Check that the class exists, because tests and local development may have neither the extension nor the
+		// polyfill.
 		$class = class_exists(NotAcquiredException::class) ? NotAcquiredException::class : RuntimeException::class;
 		$isOurs = $terms->limit === null && app(LiveLocks::class)->holds($name);
 		return new $class(sprintf(

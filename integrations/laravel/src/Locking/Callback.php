@@ -24,7 +24,8 @@ use RedisLock\NotAcquiredException;
 use Throwable;
 
 /**
- * The callback of Fenced::run() or of a route. It has no queue, so each outcome goes to its caller.
+ * The callback of Fenced::run() or of a route. A callback has no queue to return to, so its caller gets the result or
+ * the exception.
  *
  * @internal
  */
@@ -80,7 +81,8 @@ final class Callback
 	{
 		try {
 			return $run->fence(function () use ($run, $terms): mixed {
-				// A callback that asks for fenced writes has no retry, and would pay for the check in each request.
+				// Check the fence table only if the writes are fenced by default. A callback that asks for fenced
+				// writes skips the check, because it is never retried, and the check would cost time in each request.
 				if ($terms->fencesByDefault()) {
 					$run->requireTable();
 				}
@@ -119,7 +121,8 @@ final class Callback
 		if ($loss !== null) {
 			return $loss;
 		}
-		// The database may report a loss as an error of its own, such as a conflict with the next holder's write.
+		// Look for a rival after a database error too, because the database may report a lost lock as an error of its
+		// own, such as a conflict with the next holder's write.
 		$isFromDatabase = self::isFromDatabase($problem);
 		foreach ($run->held as $lock) {
 			if ($run->wasStoppedBy($lock) || ($isFromDatabase && $lock->findsRival())) {
@@ -130,7 +133,10 @@ final class Callback
 		return $problem;
 	}
 
-	/** Whether the application has begun a transaction. Laravel's manager knows those that only surround a test. */
+	/**
+	 * Whether the application has begun a transaction. A transaction that only surrounds a test does not count, and
+	 * Laravel's transactions manager can tell the two apart.
+	 */
 	private static function hasOwnTransaction(Connection $db): bool
 	{
 		if ($db->transactionLevel() === 0) {

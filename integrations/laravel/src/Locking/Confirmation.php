@@ -17,15 +17,18 @@ use RedisLock\Laravel\Running\RunningLock;
  */
 final class Confirmation
 {
-	/** In seconds. It is short, because a job that hangs in a loop of writes must not keep its lock for long. */
+	/** In seconds. The TTL is short, because a job that hangs in a loop of writes must not keep its lock for long. */
 	private const TTL = 1.0;
 
-	/** After a failure, so that a stalled Redis does not delay each write by a timeout. */
+	/**
+	 * For how long Redis is not asked again after a failure, so that a stalled Redis does not delay each write by a
+	 * timeout.
+	 */
 	private const PAUSE_SECONDS = 5;
 
 	private float $pausedUntil = 0.0;
 
-	/** @param list<RunningLock> $locks all those of the work, which share the pause */
+	/** @param list<RunningLock> $locks all locks of the work. They share one pause after a failure of Redis */
 	public static function begin(array $locks): void
 	{
 		$confirmation = new self();
@@ -35,7 +38,8 @@ final class Confirmation
 	}
 
 	/**
-	 * After a loss, it is a checkpoint. That spares catch blocks, which may still add a line to their own log.
+	 * Confirms the lock in Redis. If the lock is lost, this acts as a checkpoint. A checkpoint does not throw inside a
+	 * catch block, so such a block can still add a line to the application's own log.
 	 *
 	 * @return bool whether the work may go on
 	 */

@@ -11,19 +11,26 @@ use RedisLock\Laravel\Support\Environment;
 use Throwable;
 
 /**
- * Lets a test's "sync" queue run a job after its caller has released their common lock, as a real queue would. If the
- * job joined that lock, it would run in the middle of its caller's work, whose next save could then overwrite it.
+ * Postpones a job on a test's "sync" queue until its caller has released a lock that the job needs too, as a real queue
+ * would. If the job shared the caller's lock instead, it would run in the middle of the caller's work, and the caller's
+ * next save could overwrite the job's changes.
  *
  * @internal
  */
 final class FollowUps
 {
-	/** @var list<SyncJob> not in the container, because the work may replace that before it releases its lock */
+	/**
+	 * @var list<SyncJob> the postponed jobs. They are not kept in the container, because the work may replace the
+	 *        container before it releases its lock
+	 */
 	private static array $jobs = [];
 
 	private static bool $isRunning = false;
 
-	/** Only in a test does "sync" stand in for a real queue. Elsewhere, the caller may rely on the job's outcome. */
+	/**
+	 * Whether a job that needs this lock is postponed. That only happens in a test, where "sync" stands in for a real
+	 * queue. Elsewhere, the caller may rely on the job's outcome.
+	 */
 	public static function applyTo(string $name, Terms $terms): bool
 	{
 		$isSame = static fn (RunningLock $one): bool => $one->name === $name && $one->limit === $terms->limit;
@@ -38,7 +45,10 @@ final class FollowUps
 		self::$jobs[] = new SyncJob(app(), $job->getRawBody(), $job->getConnectionName(), $job->getQueue());
 	}
 
-	/** Runs the jobs if this was the last lock, and then throws the first of their exceptions. */
+	/**
+	 * Runs the postponed jobs once the last lock has been released. If any of them throw, the first exception is thrown
+	 * at the end.
+	 */
 	public static function afterRelease(): void
 	{
 		if (self::$jobs === [] || self::$isRunning || self::held() !== []) {
@@ -52,14 +62,16 @@ final class FollowUps
 					app('queue.worker')->process($job->getConnectionName(), $job, new WorkerOptions());
 				} catch (Throwable $problem) {
 					$failure ??= $problem;
-					// The sync queue has no second try, but the worker only fails a job that has none left.
+					// Fail the job ourselves. The sync queue never retries a job, but the worker only fails a job that
+					// has no tries left.
 					if (!$job->hasFailed()) {
 						$job->fail($problem);
 					}
 				}
 			}
 		} finally {
-			// A fiber that is destroyed here must not stop the follow-ups of later tests.
+			// Reset the flag in any case, so that a fiber that is destroyed here does not block the postponed jobs of
+			// later tests.
 			self::$isRunning = false;
 		}
 		if ($failure !== null) {

@@ -27,7 +27,7 @@ final class GuardedRun implements Guard
 	/** @var list<RunningLock> the locks for which a LostException was thrown into the work */
 	public array $stoppedBy = [];
 
-	/** If the work lost its lock and could not have been interrupted, the reason. */
+	/** Why the work could not be interrupted after it lost a lock. Null if nothing prevented an interruption. */
 	public ?string $whyNotInterrupted = null;
 
 	/** The first exception that a checkpoint threw into the work. */
@@ -44,7 +44,7 @@ final class GuardedRun implements Guard
 	/** @var array<string, int> the transaction levels before the work */
 	private array $levels = [];
 
-	/** @var non-empty-list<GuardedMutex> those of $locks, in the same order */
+	/** @var non-empty-list<GuardedMutex> the lock objects of $locks, in the same order */
 	private readonly array $mutexes;
 
 	/**
@@ -56,7 +56,12 @@ final class GuardedRun implements Guard
 		private readonly Work $work,
 		private readonly ?WorkerProcess $worker = null,
 	) {
-		$this->mutexes = array_column($locks, 'lock');
+		$mutexes = [];
+		foreach ($locks as $running) {
+			assert($running->lock instanceof GuardedMutex);
+			$mutexes[] = $running->lock;
+		}
+		$this->mutexes = $mutexes;
 	}
 
 	/**
@@ -78,13 +83,14 @@ final class GuardedRun implements Guard
 		try {
 			$this->guard($call, $this->worker === null ? INF : $grace);
 		} catch (LostException $lost) {
-			// Work that had finished undisturbed must not run again.
+			// Rethrow only if the work has not returned, because work that finished undisturbed must not run again.
 			if ($returned === []) {
 				throw $lost;
 			}
 		} finally {
 			$thrown = $this->thrown;
-			// Its stack trace leads back here, and would keep the work alive.
+			// Drop the exception, because its stack trace refers to this object, and that cycle would keep the work in
+			// memory.
 			$this->thrown = null;
 			$interrupted = $this->findInterrupted();
 			if ($interrupted !== null) {
@@ -100,8 +106,8 @@ final class GuardedRun implements Guard
 	public function checkpoint(bool $atCommit): void
 	{
 		if ($atCommit && $this->work->isSettled()) {
-			// Let a settled job commit. No retry may come to redo its work, and the transaction may hold the queue's
-			// own writes.
+			// Let the job commit if it has already been deleted or released. There may be no retry to redo its work,
+			// and the transaction may contain the queue's own writes.
 			return;
 		}
 		$holdsAll = true;
@@ -130,7 +136,10 @@ final class GuardedRun implements Guard
 		}
 	}
 
-	/** SafePoint looks for this method on the call stack. */
+	/**
+	 * Runs the job with checkpoints enabled. Keep the name of this method, because SafePoint looks for it on the call
+	 * stack.
+	 */
 	private function guard(Closure $job, float $grace): void
 	{
 		$first = $this->locks[0];
@@ -144,13 +153,17 @@ final class GuardedRun implements Guard
 		}
 	}
 
-	/** Runs the job inside the guard() of the lock at this place, and of all later ones. */
+	/** Runs the job inside nested guard() calls: one for the lock at index $place, and one for each later lock. */
 	private function enter(int $place, Closure $job, float $grace): void
 	{
 		$lock = $this->mutexes[$place];
 		$next = isset($this->mutexes[$place + 1]) ? fn () => $this->enter($place + 1, $job, $grace) : $job;
-		// The lock may already be lost, and guard() would then not even start a job that has no rival.
-		if (!$lock->isHeld() && $this->locks[$place]->reacquisition?->mayGoOn($grace < INF) && !$lock->isHeld()) {
+		// Skip guard() if the lock is already lost but the job may continue, because guard() would refuse to start the
+		// job even though it has no rival.
+		$running = $this->locks[$place];
+		$mayGoOn = !$lock->isHeld() && $running->reacquisition?->mayGoOn($grace < INF);
+		// Ask the lock again, because mayGoOn() may have acquired it.
+		if ($mayGoOn && !$running->lock->isHeld()) {
 			$next();
 		} else {
 			$lock->guard($next, $grace);
@@ -158,8 +171,8 @@ final class GuardedRun implements Guard
 	}
 
 	/**
-	 * Whether the lock is lost. It does not use checkpoint(), because the polyfill's stays silent for a second after it
-	 * has thrown, even if we discard the exception.
+	 * Whether the lock is lost. This avoids checkpoint(), because the polyfill's checkpoint() stays silent for a second
+	 * after it has thrown, even if we discard the exception.
 	 */
 	private static function isLost(GuardedMutex $lock): bool
 	{
@@ -232,7 +245,7 @@ final class GuardedRun implements Guard
 			if ($problem instanceof LostException || $problem instanceof TimeoutExceededException) {
 				throw $problem;
 			}
-			// The previous password may still be valid.
+			// Only report the failure, because the previous password may still be valid.
 			report($problem);
 		}
 	}
@@ -254,19 +267,23 @@ final class GuardedRun implements Guard
 	private function cleanUp(?RunningLock $interrupted, bool $hasThrown): void
 	{
 		if ($interrupted !== null && $this->worker !== null) {
-			// An interruption can leave any state half changed, so a worker takes no further job after one.
+			// Make the worker exit after this job, because an interruption can leave any state half changed.
 			$this->worker->retire($this->work->holder()::class, $interrupted->name);
 		} elseif ($this->stoppedBy !== []) {
 			RedisConnections::reset($interrupted !== null);
 			DatabaseConnections::rollBackTo($this->levels);
 		}
-		// A loss may also have caused the work's own exception.
+		// Mark the database sessions as stale if the work was stopped. Do so too if the work threw after a loss,
+		// because the loss may have caused that exception.
 		if ($this->stoppedBy !== [] || ($hasThrown && !$this->holdsAll())) {
 			DatabaseConnections::markStale();
 		}
 	}
 
-	/** Work that swallowed the exception has skipped steps, and must not count as a success. */
+	/**
+	 * Throws if the work has caught our LostException and returned. Such work has skipped steps, and must not count as
+	 * a success.
+	 */
 	private function failIfSwallowed(?LostException $lost): void
 	{
 		if ($this->stoppedBy !== [] && !$this->work->isSettled()) {

@@ -52,7 +52,7 @@ final class LockPlan
 		private readonly array $settings,
 	) {
 		$this->renews = Capabilities::renews();
-		// A lease that does not renew itself has to last until the work must have ended.
+		// Without renewal, choose a TTL that lasts until the work must have ended.
 		$this->lease = $terms->lease ?? min(Extension::MAX_TTL, max(
 			(float) Settings::seconds('fenced.lease', $settings),
 			$this->renews ? 0 : $limit->wholeRun(),
@@ -75,7 +75,8 @@ final class LockPlan
 			if ($this->local !== null) {
 				return $this->localLock($this->local, $name);
 			}
-			$lock = $this->stores->fenced($this->cache, $terms->store, $name, $this->lease, $renewFor, $terms->limit, $label);
+			$lock = $this->stores
+				->fenced($this->cache, $terms->store, $name, $this->lease, $renewFor, $terms->limit, $label);
 		} catch (ValueError $problem) {
 			throw new InvalidArgumentException($problem->getMessage(), 0, $problem);
 		}
@@ -85,7 +86,10 @@ final class LockPlan
 		return $lock;
 	}
 
-	/** For how many seconds a job may wait for a list. A lock that is not renewed must have time left for the work. */
+	/**
+	 * Returns for how many seconds a job may wait for a list of locks. Without renewal, that is at most half the TTL,
+	 * so that the first lock has time left for the work.
+	 */
 	public function longestWait(): float
 	{
 		return min($this->limit->longestWait(), $this->renews ? INF : $this->lease / 2);

@@ -38,13 +38,13 @@ final class LockedRun
 	/** Null if the locks are not in Redis. We keep the store, because the work may switch to another tenant's. */
 	public readonly ?Store $store;
 
-	/** How many seconds the terms or the settings allow for waiting for each lock. */
+	/** How many seconds to wait for each lock, from waitFor() or else from the settings. */
 	public readonly float $wait;
 
 	/** As for GuardedMutex::release(). The caller sets it once the work has succeeded. */
 	public float $minHold = 0.0;
 
-	/** @var list<Acquisition> the locks that it holds, and then the one that it is asking for */
+	/** @var list<Acquisition> the locks that are held, followed by the lock that is being acquired */
 	public array $held = [];
 
 	private readonly LockPlan $plan;
@@ -65,7 +65,8 @@ final class LockedRun
 
 	/**
 	 * @param string $label names the holder in Redis
-	 * @param WorkerProcess|null $worker null if no worker can exit after the work, which is then never interrupted
+	 * @param WorkerProcess|null $worker the worker that can exit after an interruption. Without one, the work is never
+	 *        interrupted
 	 */
 	public function __construct(
 		private readonly Work $work,
@@ -75,13 +76,14 @@ final class LockedRun
 		private readonly string $label,
 		private readonly ?WorkerProcess $worker = null,
 	) {
-		// Read the whole file at once, because each call of the repository is expensive.
+		// Read all our settings at once, because each call of the config repository is expensive.
 		$settings = (array) Config::getFacadeRoot()->get('redislock', null);
 		$this->wait = $terms->wait ?? (float) Settings::seconds('fenced.wait', $settings);
 		$this->grace = $terms->grace ?? (float) Settings::seconds('fenced.grace', $settings);
 		$this->connections = $terms->fencedConnections();
 		WorkReports::check($work, $terms, $settings);
-		// Work that has lost its lock must not wait for the lock of the work that it starts.
+		// Reach a checkpoint first, so that outer work that has lost its lock stops here instead of waiting for this
+		// lock.
 		Checkpoints::reach();
 		$this->plan = new LockPlan($work, $terms, $limit, $settings);
 		$this->store = $this->plan->store;
@@ -94,7 +96,7 @@ final class LockedRun
 	 *
 	 * @param Closure(Acquisition, float): bool $acquire waits that many seconds for a lock. False: it is still busy
 	 * @param Closure(string): mixed $refuse runs instead of the work, without any lock. It gets the busy lock's name
-	 * @param int $rounds how often a list begins, each time with the lock that was busy before
+	 * @param int $rounds the most rounds for a list. Each round starts with the lock that was busy in the previous one
 	 * @param float|null $turnWait if set, a list keeps each lock while it waits this many seconds for the next
 	 */
 	public function hold(
@@ -132,13 +134,19 @@ final class LockedRun
 		return $this->work->kind === 'job' ? $this->plan->longestWait() : INF;
 	}
 
-	/** Waiting for such a lock is useless. Still try it, because the name may mean another lock in another store. */
+	/**
+	 * Whether a route in this process holds a lock of this name. Waiting for that lock is useless, but the caller
+	 * should still try it once, because the same name may mean another lock in another store.
+	 */
 	public function isHeldByRoute(string $name): bool
 	{
 		return $this->route($name) !== null;
 	}
 
-	/** This is no NotAcquiredException, which the application would answer with 409. */
+	/**
+	 * Throws if a route in this process holds this lock. It throws a LogicException, because the application would
+	 * answer a NotAcquiredException with 409, and hide the mistake.
+	 */
 	public function refuseUnderRoute(string $name): void
 	{
 		$route = $this->route($name);
@@ -158,7 +166,8 @@ final class LockedRun
 		$check = null;
 		foreach ($this->held as $one) {
 			$claims[] = $claim = Fences::claim($one->running);
-			$check = $check?->withClaim($claim) ?? new SuccessorCheck($claim, $this->connections, SideSession::open(...));
+			$check = $check?->withClaim($claim)
+				?? new SuccessorCheck($claim, $this->connections, SideSession::open(...));
 			$one->running->reacquisition?->relyOn($check);
 		}
 		$steps = fn (): mixed => $this->runSteps($code);
@@ -166,9 +175,9 @@ final class LockedRun
 	}
 
 	/**
-	 * Stops the work before its first step if the fence table is missing. Call it inside fence(), after the reload,
-	 * whose claim is proof enough. Only the default connection is checked, because the others may not lead to their
-	 * tenant yet.
+	 * Stops the work before its first step if the fence table is missing. Call it inside fence() and after the reload
+	 * of the models, because a reload that has written to the table makes the check unnecessary. Only the default
+	 * connection is checked, because the other connections may not point to their tenant yet.
 	 */
 	public function requireTable(): void
 	{
@@ -186,7 +195,7 @@ final class LockedRun
 		return $this->guarded !== null && $this->guarded->stoppedBy !== [];
 	}
 
-	/** Whether that exception concerned this lock. */
+	/** Whether a LostException was thrown into the work because this lock was lost. */
 	public function wasStoppedBy(Acquisition $lock): bool
 	{
 		return $this->guarded !== null && in_array($lock->running, $this->guarded->stoppedBy, true);
@@ -211,7 +220,8 @@ final class LockedRun
 		$lock = $this->plan->lock($name, $this->label);
 		$holder = $this->work->holder();
 		$byDefault = $this->terms->fencesByDefault();
-		$running = new RunningLock($name, $lock, $this->terms->limit, $holder, $this->prefix, $this->tenant, $byDefault);
+		$limit = $this->terms->limit;
+		$running = new RunningLock($name, $lock, $limit, $holder, $this->prefix, $this->tenant, $byDefault);
 		Fences::takeBack($holder, $name);
 		return new Acquisition($lock, $running, $this->store, $this->plan, $this->work);
 	}
@@ -230,7 +240,8 @@ final class LockedRun
 				}
 				foreach ($this->terms->limit === null ? $locks : [] as $running) {
 					OldSnapshot::begin($running);
-					// Skip the other locks if the first has found no open transaction, because they would find none either.
+					// Skip the other locks if the first has found no open transaction, because they would find
+					// none either.
 					if ($running->oldScope === null) {
 						break;
 					}
@@ -256,7 +267,8 @@ final class LockedRun
 		try {
 			return $guarded->run($code, $this->grace, $this->plan->loginEvery());
 		} finally {
-			// The last lock is released first, so only the others can expire while a release waits for Redis.
+			// Note which locks are still held, because they can expire while an earlier release waits for Redis. Skip
+			// the last lock, which is released first.
 			foreach (array_slice($this->held, 0, -1) as $one) {
 				$one->hasOutlastedWork = $one->running->lock->isHeld();
 			}
@@ -277,7 +289,8 @@ final class LockedRun
 	}
 
 	/**
-	 * Each of these does nothing if its step has not begun.
+	 * Ends the steps that runSteps() has begun, even if ending one of them throws. Ending a step that has not begun
+	 * does nothing.
 	 *
 	 * @param non-empty-list<RunningLock> $locks
 	 */

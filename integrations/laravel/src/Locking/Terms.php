@@ -8,8 +8,8 @@ use RedisLock\Laravel\Config\Settings;
 use RedisLock\Laravel\Writes\Databases;
 
 /**
- * What the application has asked of Fenced. Null stands for the default. Unlike the fields of Fenced, these are never
- * serialized, so any release may change them.
+ * The options that the application has set on Fenced. Null stands for the default. Unlike the fields of Fenced, these
+ * fields are never serialized, so any release may change them.
  *
  * @internal
  */
@@ -17,7 +17,7 @@ final class Terms
 {
 	/**
 	 * @param non-empty-list<string> $names in the order of AllLocks::sorted()
-	 * @param array{int, int}|null $delays seconds: the first time, and at most
+	 * @param array{int, int}|null $delays the first and the longest delay of a requeue, in seconds
 	 * @param list<string>|false|null $fenceWrites an empty list: the connections of the setting
 	 */
 	public function __construct(

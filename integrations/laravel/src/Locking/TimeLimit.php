@@ -12,7 +12,8 @@ use RedisLock\Laravel\Queue\WorkerTimeout;
 use RedisLock\Laravel\Support\Mock;
 
 /**
- * How long healthy work may run. Its lock must last that long, and work that hangs for longer must give it up.
+ * How long healthy work may run. The work's lock must last that long, and work that hangs for longer must lose the
+ * lock.
  *
  * @internal
  */
@@ -48,13 +49,19 @@ final class TimeLimit
 		return self::of(null, null, MockedJob::filter($worker->job()), $worker);
 	}
 
-	/** Returns a limit that can only lengthen a lock, because it does not end the renewal. */
+	/**
+	 * Returns a copy that is marked as open. An open limit can only make a lock last longer, because it does not end
+	 * the renewal.
+	 */
 	public function asOpen(): self
 	{
 		return new self($this->timeout, true, $this->redelivery);
 	}
 
-	/** For how long a lease of this length is renewed, if the limit is not open. The timeout comes first if it can. */
+	/**
+	 * Returns for how many seconds a lock with this TTL is renewed, if the limit is not open. The renewal outlasts the
+	 * job's timeout, so that the timeout ends a hanging job first.
+	 */
 	public function renewal(float $lease): float
 	{
 		return max($this->timeout + $lease, $this->redelivery);
@@ -93,7 +100,7 @@ final class TimeLimit
 	{
 		$seconds = (float) ($timeout ?? $worker->lastOption);
 		$isKnown = $timeout !== null || $worker->option !== null;
-		// An open limit keeps its seconds, because they are the least TTL with the polyfill.
+		// Keep the seconds even if the limit is open, because the polyfill uses them as the shortest TTL.
 		return new self(max($seconds, 0.0), isOpen: !$isKnown || $seconds <= 0);
 	}
 
@@ -108,7 +115,7 @@ final class TimeLimit
 		if ($own === null && $around > 0 && $worker->willEndJob()) {
 			return self::ofTimeout($around, $worker);
 		}
-		// The job may run for as long as either limit allows.
+		// Use the longer of the two limits, because the job may run for as long as either allows.
 		$alone = self::ofTimeout($own, $worker);
 		return new self(max($alone->timeout, (float) $around), isOpen: $alone->isOpen || $around <= 0);
 	}

@@ -12,14 +12,14 @@ use RedisLock\Laravel\Support\Environment;
 use RedisLock\Laravel\Support\Reporter;
 
 /**
- * The settings and options of Fenced that cannot be applied to a job or a callback.
+ * Reports the settings and options of Fenced that cannot be applied to a job or a callback.
  *
  * @internal
  */
 final class WorkReports
 {
 	/**
-	 * Logs what is known before the work runs.
+	 * Logs the problems that are already known before the work runs.
 	 *
 	 * @param array<mixed> $settings config('redislock')
 	 */
@@ -34,10 +34,14 @@ final class WorkReports
 		}
 	}
 
-	/** Logs a wait for the caller's own lock, because the application takes its outcome for ordinary contention. */
+	/**
+	 * Logs a warning if the work has waited for a lock that its own caller holds. The application would otherwise
+	 * mistake the refusal for ordinary contention.
+	 */
 	public static function checkRefusal(Work $work, Terms $terms, string $name, float $wait): void
 	{
-		// Another fiber is an ordinary rival, and a test holds the lock in order to play one.
+		// Do not warn in a fiber, because another fiber is an ordinary rival. Nor in a test, which may hold the lock in
+		// order to play a rival.
 		$mayBeNested = $wait > 0 && $terms->limit === null && Fiber::getCurrent() === null && !Environment::isTest();
 		if ($mayBeNested && app(LiveLocks::class)->holds($name)) {
 			Reporter::log(Report::ofOwnLock($work->name()));
@@ -74,7 +78,8 @@ final class WorkReports
 	/** @param 'wait'|'grace' $setting */
 	private static function checkReplacedByWrites(Work $work, string $setting, mixed $value, string $method): void
 	{
-		// Nearly every application has the default, and its jobs must not pay for reading it properly.
+		// Compare the raw value with the default first. Nearly every application has the default, and its jobs should
+		// not pay for parsing the setting.
 		if ($value !== null && $value != Settings::DURATIONS["fenced.$setting"][0] && self::isChanged($setting)) {
 			$users = "{$work->kind}s";
 			Reporter::log(new Report(

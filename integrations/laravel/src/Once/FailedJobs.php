@@ -15,8 +15,9 @@ use RedisLock\Laravel\Queue\JobRun;
 use RedisLock\Laravel\Writes\CallbackWatcher;
 
 /**
- * Completes a fail() that was called in a once() callback. A rollback can remove the job's row from failed_jobs
- * although it has left its queue, or put the job back into a database queue although it is listed as failed.
+ * Completes a fail() that was called in a once() callback, because a rollback can undo half of it. The rollback can
+ * remove the job's row from failed_jobs although the job has left its queue, or put the job back into a database queue
+ * although it is listed as failed.
  *
  * If a once() callback calls fail() and then throws, the job is still listed as failed, but the rollback undoes what
  * failed() has written on that connection, and the failure that the job's batch has counted there. Inside a surrounding
@@ -50,14 +51,14 @@ final class FailedJobs
 		$failer = app('queue.failer');
 		$row = match (true) {
 			$failer instanceof DatabaseUuidFailedJobProvider => ['uuid' => $job->uuid()],
-			// This driver numbers its rows, and does not store a job's UUID.
+			// Search by payload, because this driver numbers its rows, and does not store a job's UUID.
 			$failer instanceof DatabaseFailedJobProvider => ['payload' => $job->getRawBody()],
 			default => null,
 		};
 		if ($row === null) {
 			return $failer->find((string) $job->uuid()) !== null;
 		}
-		// The driver's own find() would ask a replica, which may not have the row yet.
+		// Query the table ourselves, because the driver's find() would ask a replica, which may not have the row yet.
 		$table = DB::connection(config('queue.failed.database'))->table(config('queue.failed.table'));
 		return $table->useWritePdo()->where($row)->exists();
 	}

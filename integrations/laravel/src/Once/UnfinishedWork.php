@@ -16,8 +16,9 @@ use RedisLock\Pdo\Table\Unfinished;
 use RedisLock\Pdo\Writes\UnfinishedException;
 
 /**
- * Decides when a flagged ID stops its caller. If a callback has given up, that is as soon as no transaction is open,
- * because a rollback could lose the record of a payment. After lost after-commit work, it is at the job's end.
+ * Decides when to stop a caller whose once() ID is flagged as unfinished. If the callback has called release() or
+ * fail(), the caller stops as soon as no transaction is open, because a rollback could lose the record of a payment. If
+ * after-commit work was lost, the exception comes at the job's end.
  *
  * @internal
  */
@@ -36,7 +37,10 @@ final class UnfinishedWork
 		return $queued === ($locks[0]->holder->job ?? null) && !$queued instanceof SyncJob ? $queued : null;
 	}
 
-	/** It does nothing once the lock has ended, although its caller's transaction may commit later. */
+	/**
+	 * Throws if the work has met a flagged ID. This does nothing once the lock has ended, although the caller's
+	 * transaction may commit later.
+	 */
 	public static function throwIfFlagged(RunningLock $running): void
 	{
 		if ($running->flagged !== null) {
@@ -50,7 +54,8 @@ final class UnfinishedWork
 		if (!$queued?->isDeletedOrReleased()) {
 			throw $problem;
 		}
-		// Laravel cannot fail a job that has deleted itself, and would fail a released one twice.
+		// Only report the problem, because Laravel cannot fail a job that has deleted itself, and would fail a released
+		// job twice.
 		report($problem);
 	}
 
@@ -69,12 +74,14 @@ final class UnfinishedWork
 		}
 		$problem = UnfinishedException::of($id, $cause);
 		if ($row->unfinished === null) {
-			// The version that stored this flag has promised that it fails no later call.
+			// Only report the problem, because the version that stored this flag promised that the flag would fail no
+			// later call.
 			rescue(static fn () => report($problem), report: false);
 			return;
 		}
 		$running = $claim === null ? null : RunningLock::withClaim($claim);
-		// A synchronous follow-up job shares its sender's claim.
+		// Check that the lock belongs to the running job, because a synchronous job that another job dispatches shares
+		// the claim of its sender.
 		if ($running === null || $running->queued !== JobRun::innermost()?->job()) {
 			throw $problem;
 		}
@@ -84,7 +91,10 @@ final class UnfinishedWork
 		}
 	}
 
-	/** Laravel's afterCommit() only waits for the connection that has begun its transaction last. */
+	/**
+	 * Runs $stop after the open transactions have committed. Laravel's afterCommit() is not enough, because it only
+	 * waits for the connection that has begun its transaction last.
+	 */
 	private static function afterCommits(Connection $db, Closure $stop): void
 	{
 		if (app('db.transactions')->callbackApplicableTransactions()->isEmpty()) {

@@ -21,7 +21,10 @@ use WeakMap;
  */
 final class Constraints
 {
-	/** Those of the running job. They go when the next job starts, because a closure can keep its model alive. */
+	/**
+	 * The closures of the running job. They are dropped when the next job starts, because a closure can keep its model
+	 * in memory.
+	 */
 	public static ?self $ofJob = null;
 
 	/** @var WeakMap<Model, array<string, Closure|null>> */
@@ -52,7 +55,7 @@ final class Constraints
 					$this->eager[reset($models)::class][$name] = true;
 				}
 			} elseif ($frame['function'] === 'getRelationshipFromMethod') {
-				// A lazy load replaces what an earlier closure has loaded.
+				// Record a lazy load too, because it replaces what an earlier closure has loaded.
 				$models = [$frame['object']];
 				$name = $frame['args'][0];
 				$constraint = null;
@@ -77,7 +80,10 @@ final class Constraints
 		return isset($this->eager[$model::class][$relation]);
 	}
 
-	/** Eloquent wraps the application's closures in its own, and has some for a plain load too. */
+	/**
+	 * Whether the value contains a closure of the application. Eloquent wraps such closures in its own, and also
+	 * creates closures for a load without conditions.
+	 */
 	private static function hasOwnClosure(mixed $value): bool
 	{
 		if ($value instanceof Closure) {

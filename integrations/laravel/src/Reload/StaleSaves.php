@@ -22,9 +22,9 @@ use RedisLock\Pdo\Writes\Scope;
 use WeakMap;
 
 /**
- * Refuses to save a model from before the lock over a value that somebody else has changed since. It looks at the
- * UPDATE and not at the model's events, so it also covers quiet saves. A model that Eloquent has announced under the
- * lock costs no query.
+ * Refuses to save a model that was read before the lock, if the save would overwrite a value that somebody else has
+ * changed since. The check looks at the UPDATE and not at the model's events, so it also covers quiet saves. It costs
+ * no query for a model whose "retrieved" or "created" event was fired under the lock.
  *
  * All running locks share one object, which lives for as long as any of them runs fenced work.
  *
@@ -36,8 +36,8 @@ use WeakMap;
 final class StaleSaves
 {
 	/**
-	 * Covers "retrieved" and "created" in one pattern, because Laravel compares each event's name with every pattern.
-	 * The extra asterisks make it our own, so that forget() leaves the application's listeners alone.
+	 * Matches "retrieved" and "created" in one pattern, because Laravel compares each event's name with every pattern.
+	 * The extra asterisks make the pattern unique to us, so that forget() leaves the application's listeners alone.
 	 */
 	private const EVENTS = 'eloquent.*re*ed: ***';
 
@@ -49,7 +49,10 @@ final class StaleSaves
 
 	private int $lastLock = 0;
 
-	/** @var WeakMap<Model, int> the number of the last lock that had begun when each model was known to be current */
+	/**
+	 * @var WeakMap<Model, int> for each model: the number of the newest lock that had begun when the model was known to
+	 *        be current
+	 */
 	private WeakMap $current;
 
 	private readonly Conversions $conversions;
@@ -73,7 +76,7 @@ final class StaleSaves
 		});
 	}
 
-	/** Call it before the code of a fenced lock, and call end() even if it throws. */
+	/** Starts checking saves. Call it before the work of a fenced lock, and call end() even if this method throws. */
 	public static function begin(RunningLock $running, Caller $caller): void
 	{
 		$events = Model::getEventDispatcher();
@@ -120,7 +123,8 @@ final class StaleSaves
 	{
 		if (str_starts_with($sql, 'select ')) {
 			if (str_ends_with($sql, ' limit 1')) {
-				// refresh() reads into a second object, and only that one is announced.
+				// Mark the model that is being refreshed as current. refresh() reads into a second object, and Eloquent
+				// fires "retrieved" only for that object.
 				self::markCurrent(CallStack::find(Model::class, 'refresh', self::DEPTH));
 			}
 			return;
@@ -136,7 +140,7 @@ final class StaleSaves
 					break;
 				case 'fireModelEvent':
 				case 'dispatch':
-					// The statement is a listener's.
+					// Stop searching, because an event listener has sent this statement, and not the model's own save.
 					break 2;
 				case 'performUpdate':
 				case 'incrementOrDecrement':
@@ -157,7 +161,7 @@ final class StaleSaves
 		}
 	}
 
-	/** Returns its number, or 0 if no lock runs fenced work. */
+	/** Returns the number of the innermost lock that runs fenced work, or 0 if there is none. */
 	private static function innermostLock(): int
 	{
 		return max([0, ...array_column(RunningLock::all(), 'number')]);
@@ -165,14 +169,16 @@ final class StaleSaves
 
 	private function check(Model $model, Builder $update, Connection $db, string $sql): void
 	{
-		// What an outer lock has read is from before an inner one.
+		// Compare with the innermost lock, because a model that was read under an outer lock may be stale under an
+		// inner one.
 		$isCurrent = ($this->current[$model] ?? 0) >= self::innermostLock();
 		if ($isCurrent || Scope::claimsOn(ConnectionName::of($db)) === []) {
 			return;
 		}
 		$written = array_intersect_key($model->getDirty(), $model->getRawOriginal());
 		unset($written[(string) $model->getUpdatedAtColumn()]);
-		// A touch(), an increment() and an expression do not depend on the model's values.
+		// Ignore the columns that a touch(), an increment() or an expression sets, because their new values do not
+		// depend on the model's old ones.
 		$assigned = array_filter(
 			$written,
 			static function (mixed $value, int|string $column) use ($update, $sql): bool {
@@ -209,10 +215,12 @@ final class StaleSaves
 	private static function rowOf(Builder $update, Connection $db): array
 	{
 		if ($db->getDriverName() === 'sqlite' && $db->transactionLevel() > 0) {
-			// SQLite has no row locks, and only waits for another writer if the transaction has not read yet.
+			// Take SQLite's write lock with a DELETE that matches nothing. SQLite has no row locks, and only waits for
+			// another writer if the transaction has not read yet.
 			$db->table($update->from)->whereRaw('0')->delete();
 		}
-		// A locking read waits as the update would, and starts no snapshot. Plain SQL passes a builder's cache.
+		// Use a locking read, which waits as the update would, and starts no snapshot. Send it as plain SQL, to bypass
+		// a builder's cache.
 		$query = $update->clone()->lockForUpdate();
 		return (array) $db->selectOne($query->toSql(), $query->getBindings(), false);
 	}

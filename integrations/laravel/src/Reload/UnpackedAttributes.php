@@ -8,9 +8,9 @@ use Illuminate\Database\Eloquent\Model;
 use Illuminate\Events\Dispatcher;
 
 /**
- * Adds and removes the attributes that a model has unpacked from a JSON column, because its save() writes all of them
- * back. Other attributes that only one version of a model has stay as they are. They come from a partial select, a
- * join, an aggregate or the application.
+ * Updates the attributes that a model has unpacked from a JSON column, by adding new ones and removing old ones. That
+ * is needed because the model's save() writes all of them back. Any other attribute that only the old or only the fresh
+ * model has stays as it is, because it comes from a partial select, a join, an aggregate or the application.
  *
  * If a related model's listeners replace a JSON column with that column's keys, the model loses its aliased attributes,
  * and gains the columns that the application did not select.
@@ -26,7 +26,10 @@ final class UnpackedAttributes
 	) {
 	}
 
-	/** @param bool $isRestored the queue has read the model, and so with all its columns */
+	/**
+	 * @param bool $isRestored whether Laravel restored the model from the queue, in which case the model has all its
+	 *        columns
+	 */
 	public function update(bool $isRestored): void
 	{
 		$attributes = $this->model->getAttributes();
@@ -53,7 +56,10 @@ final class UnpackedAttributes
 		}
 	}
 
-	/** Whether the model keeps no trace of a column, as one does that unpacks it and packs it again for each save. */
+	/**
+	 * Whether the model has removed or emptied one of its row's columns. That happens if the model unpacks the column,
+	 * and packs it again for each save.
+	 */
 	private function hidesColumn(): bool
 	{
 		$events = $this->model::getEventDispatcher();
@@ -77,7 +83,8 @@ final class UnpackedAttributes
 	}
 
 	/**
-	 * A column that is NULL does not show what the model would do with its JSON, so this tries an empty object.
+	 * Whether the model empties this column when it unpacks it. This tries an empty JSON object, because a NULL value
+	 * does not show how the model treats JSON.
 	 *
 	 * @param array<string, mixed> $row
 	 */
@@ -88,8 +95,8 @@ final class UnpackedAttributes
 	}
 
 	/**
-	 * Asks the model which attributes it makes from its old JSON, by reading its row with that JSON. A key in the JSON
-	 * alone proves nothing, because the JSON can be a visitor's text.
+	 * Finds out which attributes the model makes from its old JSON, by reading its row again with that JSON. A key in
+	 * the JSON alone proves nothing, because the JSON can be a visitor's text.
 	 *
 	 * @param array<mixed> $names the attributes in question, as keys
 	 * @return array<mixed>|null null if no JSON that has changed names one of them
@@ -113,7 +120,8 @@ final class UnpackedAttributes
 			$query = $this->fresh->newModelQuery()->where($key);
 			$query->select('*');
 			foreach ($texts as $column => $text) {
-				// Of two columns with one name, PDO keeps the last.
+				// Select the old JSON under the column's own name. If two columns have the same name, PDO keeps the
+				// last.
 				$query->selectRaw('? as ' . $query->getQuery()->getGrammar()->wrap((string) $column), [$text]);
 			}
 			return $query->first()?->getAttributes();

@@ -8,11 +8,12 @@ use Illuminate\Database\Eloquent\Model;
 use WeakMap;
 
 /**
- * Knows the models that have written their changes, but still have the old values as their original ones. Eloquent
- * fires "updated" and "saved" in that state. getChanges() alone does not prove it, because it outlasts a refresh().
+ * Tracks the models that have written their changes, but still have the old values as their original ones. Eloquent
+ * fires "updated" and "saved" in that state. getChanges() alone does not prove that state, because the changes remain
+ * after a refresh().
  *
- * The model's own update is no rival's change, so an observer for those events can take a lock and save its model
- * again.
+ * The model's own update must not count as a rival's change, so that an observer for those events can take a lock and
+ * save its model again.
  *
  * @internal
  */
@@ -38,7 +39,10 @@ final class UnsyncedSaves
 		}
 	}
 
-	/** Adds a model from a payload if an observer has queued it, which leaves all its last changes dirty. */
+	/**
+	 * Adds a model from a payload if an observer has queued it. We recognize such a model because all its last changes
+	 * are still dirty.
+	 */
 	public function addQueued(Model $model): void
 	{
 		$changes = $model->getChanges();
@@ -55,7 +59,8 @@ final class UnsyncedSaves
 		$original = $model->getRawOriginal();
 		$written = [];
 		foreach ($this->saves[$model] ?? [] as $column => [$old, $new]) {
-			// A later save or refresh() has replaced any other value.
+			// Replace only an original value that is still the old one. Any other value comes from a later save or
+			// refresh().
 			if (array_key_exists($column, $original) && $original[$column] === $old) {
 				$written[$column] = $new;
 			}
@@ -67,7 +72,8 @@ final class UnsyncedSaves
 	{
 		$original = $model->getRawOriginal();
 		$columns = [];
-		// "saved" is also fired if nothing was dirty, and the changes are then those of an earlier save.
+		// Use only the changes that are still dirty. "saved" is also fired if nothing was dirty, and getChanges() then
+		// describes an earlier save.
 		foreach (array_intersect_key($model->getChanges(), $model->getDirty(), $original) as $column => $value) {
 			$columns[$column] = [$original[$column], $value];
 		}

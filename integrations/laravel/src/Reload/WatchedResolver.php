@@ -10,8 +10,9 @@ use Illuminate\Database\ConnectionResolverInterface;
 use Illuminate\Database\DatabaseManager;
 
 /**
- * Stands in for Eloquent's connection resolver, and reports each connection that a model asks for. Applications treat
- * that resolver as the database manager that it usually is, so this is one too, and shares the real one's state.
+ * Wraps Eloquent's connection resolver, and reports each connection that a model asks for. The resolver is usually the
+ * DatabaseManager, and applications rely on that. So this class extends DatabaseManager, and shares the state of the
+ * real manager.
  *
  * Model::getConnectionResolver() returns this object at the start of a job, so code that compares the manager by
  * identity has to use app('db').
@@ -57,7 +58,7 @@ final class WatchedResolver extends DatabaseManager
 	}
 
 	/**
-	 * The real one may be of a subclass with further methods.
+	 * Forwards any other call to the real resolver, which may be a subclass with further methods.
 	 *
 	 * @param string $method
 	 * @param array<mixed> $parameters

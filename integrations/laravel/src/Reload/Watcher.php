@@ -18,12 +18,12 @@ use WeakReference;
 
 /**
  * Watches Laravel restore a job's models, so that the reload needs nothing from the payload. Whenever a restoration
- * asks for its connection or sends a query, the call and its identifier are on the stack.
+ * asks for its connection or sends a query, the call stack shows the restoring method and its ModelIdentifier.
  *
- * From the start of a job until its work, it wraps Eloquent's connection resolver. Model events would not do,
- * because a cache, a listener or withoutEvents() hides them, and because they cost time for each row.
+ * From the start of a job until its work begins, the watcher wraps Eloquent's connection resolver. Model events cannot
+ * replace that, because a cache, a listener or withoutEvents() hides them, and because they cost time for each row.
  *
- * The queue's listeners own it, and it is among the QueryHooks for as long as it watches.
+ * The queue's listeners own this object. It is registered in QueryHooks for as long as it watches.
  *
  * The watch costs a job without a lock about two backtraces, and one more for each eager load before its work.
  *
@@ -39,27 +39,34 @@ final class Watcher
 		'getRestoredPropertyValue' => true, '__unserialize' => true,
 	];
 
-	/** The methods that tell how far the running jobs have got. */
+	/** The methods on the call stack that show which stage each running job has reached. */
 	private const TELLING = ['fire' => true, 'dispatchThroughMiddleware' => true, 'dispatchNow' => true]
 		+ self::RESTORING;
 
 	/**
-	 * After how many uses of a database it checks whether the job is at work by now, which takes the whole stack. The
-	 * first use is free, because an envelope may look something up before it unserializes another job.
+	 * After how many uses of a database the watcher checks whether the job's work has begun. That check reads the whole
+	 * call stack. The first use is not checked, because a job that wraps another job may look something up before it
+	 * unserializes the inner job.
 	 */
 	private const FIRST_CHECK = 2;
 	private const NEXT_CHECK = 10;
 
-	/** Limits the watch where we cannot tell when the restorations are over. */
+	/** Ends the watch after this many checks, for cases in which we cannot tell when the restorations are over. */
 	private const MAX_CHECKS = 20;
 
-	/** The application can unset an owner's variable, which then looks as if Laravel had not assigned it yet. */
+	/**
+	 * Limits how many uses are skipped as part of a running restoration. If the application unsets a variable of the
+	 * restored object, it looks as if Laravel had not assigned that variable yet.
+	 */
 	private const MAX_SKIPS = 30;
 
-	/** The one that is watching. Not the container's, because a job can boot a second application with its own. */
+	/**
+	 * The watcher that is watching now. It is not taken from the container, because a job can boot a second application
+	 * with its own watcher.
+	 */
 	private static ?self $active = null;
 
-	/** Serves one job after the other, until Eloquent has another resolver. */
+	/** The wrapper around Eloquent's resolver. It is reused for each job, until Eloquent gets another resolver. */
 	private ?WatchedResolver $wrapper = null;
 
 	private bool $isPaused = false;
@@ -86,7 +93,7 @@ final class Watcher
 		$this->unwatched = new WeakMap();
 	}
 
-	/** Call it before Laravel restores a job. */
+	/** Starts watching. Call it before Laravel restores a job. */
 	public function start(): void
 	{
 		$this->expectsQuery = false;
@@ -96,7 +103,7 @@ final class Watcher
 		Constraints::$ofJob = null;
 		LoadedMembers::forgetRows();
 		self::$active = $this;
-		// A model that overrides getConnection() does not ask Eloquent's resolver.
+		// Watch the queries too, because a model that overrides getConnection() does not ask Eloquent's resolver.
 		QueryHooks::$active[self::class] = $this;
 		$resolver = Model::getConnectionResolver();
 		if ($resolver !== null && !$resolver instanceof WatchedResolver && !$resolver instanceof CurrentRows) {
@@ -133,7 +140,7 @@ final class Watcher
 	/** Notices a query. */
 	public function __invoke(Connection $db, string $sql): void
 	{
-		// Every eager load has such a list, so most other queries are spared the backtrace.
+		// Look for " in (" first. Every eager load contains it, so most other queries need no backtrace.
 		if (!$this->isPaused && str_contains($sql, ' in (')) {
 			LoadedMembers::watch(debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT, self::DEPTH));
 		}
@@ -143,7 +150,10 @@ final class Watcher
 		$this->expectsQuery = false;
 	}
 
-	/** A wrapper can outlast its watch, because the application may keep it. */
+	/**
+	 * Receives a connection from the wrapped resolver. This can also happen after the watch has ended, because the
+	 * application may keep the wrapper.
+	 */
 	private static function noticeConnection(Connection $db): void
 	{
 		$watcher = self::$active;
@@ -153,7 +163,10 @@ final class Watcher
 		}
 	}
 
-	/** Every job passes here, with or without a lock, so it reads as little of the stack as it can. */
+	/**
+	 * Checks the call stack for a restoration. Every job passes here, with or without a lock, so this reads as little
+	 * of the stack as it can.
+	 */
 	private function look(Connection $db): void
 	{
 		if ($this->isPaused || $this->isInRecordedOwner()) {
@@ -162,12 +175,13 @@ final class Watcher
 		if (--$this->usesLeft <= 0 && $this->stopIfAtWork()) {
 			return;
 		}
-		// Arguments make a backtrace three times as expensive. A job's first use is often like that of the last job.
+		// Fetch the arguments only if they are probably needed, because they make a backtrace three times as expensive.
+		// A job's first use of the database is often like the previous job's.
 		$isFirst = $this->usesLeft === self::FIRST_CHECK - 1;
 		if (!$isFirst || !$this->beganWithRestoration) {
 			$methods = array_column(debug_backtrace(DEBUG_BACKTRACE_IGNORE_ARGS, self::DEPTH), 'function');
 			if (!self::isRestoring($methods)) {
-				// A lazy load only matters after an eager one.
+				// Ignore a lazy load unless an eager load has been recorded before it.
 				$isLoading = Constraints::$ofJob === null
 					? in_array('eagerLoadRelation', $methods, true)
 					: Constraints::isLoading($methods);
@@ -196,8 +210,9 @@ final class Watcher
 		$owner = $this->recorded === null ? null : $this->recorded[0]->get();
 		$variables = (array) $owner;
 		$last = $this->recorded[1] ?? 0;
-		// Laravel assigns the variables one after the other. One without a type can be null again afterwards, so we
-		// only rely on it in a job, which then gets its entry in the queue.
+		// Check the owner's last queued variable, because Laravel assigns the variables in order. A variable without a
+		// type can be null again afterwards, so we only rely on such a variable in a job, which gets its queue entry
+		// once it is restored.
 		$isRestoring = !array_key_exists($last, $variables)
 			|| ($variables[$last] === null && array_key_exists('job', $variables) && $variables['job'] === null);
 		if ($owner !== null && $isRestoring && $this->skipsLeft-- > 0) {
@@ -247,7 +262,10 @@ final class Watcher
 			|| ($object instanceof Serializable && str_ends_with($method, 'serialize'));
 	}
 
-	/** A job can run inside the middleware of another one, so all running jobs must have passed their middleware. */
+	/**
+	 * Stops watching once all running jobs have passed their middleware. The innermost job is not enough, because a job
+	 * can run inside the middleware of another.
+	 */
 	private function stopIfAtWork(): bool
 	{
 		$this->usesLeft = self::NEXT_CHECK;
@@ -263,14 +281,15 @@ final class Watcher
 				$jobs[] = $frames[$at]['object'];
 				$unfinished += (int) !self::isDone($frames[$at]['object']);
 			}
-			// Middleware can use the bus too.
+			// Check who has called the bus, because middleware can use the bus too.
 			$caller = $frames[$at + 1]['object'] ?? null;
 			$atWork += (int) ($method === 'dispatchNow' && $caller instanceof CallQueuedHandler);
 			$pipelines += (int) ($method === 'dispatchThroughMiddleware');
 			$isRestoring = $isRestoring || isset(self::RESTORING[$method]);
 		}
 		$isInMiddleware = $pipelines > $atWork;
-		// Neither a job that unserializes in a loop nor a handler of the application's own is watched for ever.
+		// Give up after a limited number of checks, so that we do not watch for ever a job that unserializes in a loop,
+		// or the application's own handler.
 		$isNeeded = $unfinished > $atWork
 			? $isRestoring || $isInMiddleware || --$this->checksLeft > 0
 			: $isRestoring && --$this->checksLeft > 0;

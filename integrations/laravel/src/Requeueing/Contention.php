@@ -26,7 +26,10 @@ use ReflectionProperty;
  */
 final class Contention
 {
-	/** In the payload of a snoozed job. It must not outlast that snoozing, or a wake-up could end another delay. */
+	/**
+	 * The payload field that marks a snoozed job. It must be removed when that snooze ends, or a wake-up could cut
+	 * short a later delay of the job.
+	 */
 	public const SNOOZED = 'redislock_parked';
 
 	private const FIELD = 'redislock_contention';
@@ -35,7 +38,7 @@ final class Contention
 
 	private const DEFAULT_SECONDS = 86400;
 
-	/** Atomic, so that a killed worker neither loses nor duplicates the job. */
+	/** Replaces the reserved job in one atomic step, so that a killed worker neither loses nor duplicates the job. */
 	private const REPLACE = <<<'LUA'
 		local score = redis.call('ZSCORE', KEYS[1], ARGV[1])
 		if not score then return 0 end
@@ -48,7 +51,10 @@ final class Contention
 	/** When the job first found its lock held, or else now. */
 	public readonly int $since;
 
-	/** The job has had its lock, and went back only to get current models. So dontRelease() must not drop it. */
+	/**
+	 * Whether the job has had its lock, and was requeued only to get current models. dontRelease() must not drop such a
+	 * job.
+	 */
 	public bool $hadLock;
 
 	/** @param array<mixed> $payload */
@@ -58,7 +64,8 @@ final class Contention
 		array $payload,
 	) {
 		$record = $payload[self::FIELD] ?? null;
-		// Horizon's Retry fires no event. It queues a copy that names the job that it repeats.
+		// Ignore a record that Horizon's Retry has copied from the failed job. That button fires no event, but its copy
+		// names the failed job in "retry_of".
 		$isCurrent = $record !== null && ($record[2] ?? null) === ($payload['retry_of'] ?? null);
 		[$this->since, $this->refunds] = $isCurrent ? $record : [Carbon::now()->getTimestamp(), 0];
 		$this->hadLock = $isCurrent && ($payload[self::HAD_LOCK] ?? false);
@@ -83,7 +90,7 @@ final class Contention
 	}
 
 	/**
-	 * For a job without requeueFor().
+	 * Returns the Contention for a job without requeueFor(), or null if its queue is not supported.
 	 *
 	 * @param array<mixed>|null $payload the job's, if the caller has decoded it
 	 */
@@ -103,7 +110,10 @@ final class Contention
 		return in_array(get_debug_type($job), [RedisJob::class, DatabaseJob::class], true);
 	}
 
-	/** queue:retry resets the attempts, so the time starts again too. */
+	/**
+	 * Removes our fields from a job that queue:retry queues again. That command resets the attempts, so the waiting
+	 * time starts again too.
+	 */
 	public static function reset(JobRetryRequested $event): void
 	{
 		$payload = json_decode($event->job->payload);
@@ -113,19 +123,19 @@ final class Contention
 		}
 	}
 
-	/** Since the job first found a lock held. */
+	/** Returns the seconds since the job first found a lock held. */
 	public function secondsWaited(): int
 	{
 		return Carbon::now()->getTimestamp() - $this->since;
 	}
 
-	/** From this time on, contention uses the job's tries. */
+	/** Returns the time from which a busy lock uses up the job's tries. */
 	public function end(): int
 	{
 		return $this->since + $this->seconds;
 	}
 
-	/** Whether the job has retryUntil(), or less time than the default. */
+	/** Whether the job has retryUntil(), or a requeueFor() that is shorter than the default. */
 	public function hasDeadline(): bool
 	{
 		return $this->job->retryUntil() || $this->seconds < self::DEFAULT_SECONDS;
@@ -141,7 +151,8 @@ final class Contention
 		if ($left <= 0) {
 			return $delay;
 		}
-		// Unlike the reserved copy, the raw body of a Redis job does not count this attempt yet.
+		// Start from the raw body. Unlike the reserved copy of a Redis job, the raw body does not count this attempt
+		// yet.
 		$payload = json_decode($this->job->getRawBody(), flags: JSON_THROW_ON_ERROR);
 		$payload->{self::FIELD} = [$this->since, $this->refunds + 1, ...(array) ($payload->retry_of ?? [])];
 		unset($payload->{self::HAD_LOCK}, $payload->{self::SNOOZED});

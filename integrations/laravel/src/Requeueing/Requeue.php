@@ -42,7 +42,7 @@ final class Requeue
 	}
 
 	/**
-	 * Throws if the job has no queue to return to.
+	 * Releases the job with a growing delay. Throws if the job has no queue to return to.
 	 *
 	 * @param Contention|null $contention null: this delivery counts towards the job's tries
 	 */
@@ -71,10 +71,11 @@ final class Requeue
 		}
 	}
 
-	/** For a job that has had its lock, and returns only so that Laravel restores its models again. */
+	/** Releases a job that has had its lock, only so that Laravel restores the job's models again. */
 	public function forCurrentModels(Contention $contention): void
 	{
-		// The first time, the lock is about to be free.
+		// Use no delay the first time, unless the job can be woken, because this job is about to release the lock
+		// itself.
 		$returnsAtOnce = $contention->refunds === 0 && $this->snoozing === null;
 		$delay = $returnsAtOnce ? 0 : $this->delay($contention->job->attempts(), $contention);
 		$contention->hadLock = true;
@@ -82,9 +83,10 @@ final class Requeue
 	}
 
 	/**
-	 * Decides when a job is released or failed: at once, when its middleware has returned (JobProcessed), or after the
-	 * listeners for that event (JobAttempted). Without a worker, or if a test fakes the event, nothing waits. A release
-	 * is as early as possible, because if the worker exits in a listener, the job stays reserved until retry_after.
+	 * Runs $step, which releases or fails the job, at the earliest safe moment: at once, when the job's middleware has
+	 * returned (JobProcessed), or after the listeners for that event (JobAttempted). Without a worker, or if a test
+	 * fakes the event, the step runs at once. Early is better, because if the worker exits in a listener, the job stays
+	 * reserved until retry_after.
 	 *
 	 * @param mixed $job the queue's job, or a test's double of it
 	 * @param bool $forModels the job has had its lock, but its models could not be reloaded
@@ -93,13 +95,15 @@ final class Requeue
 	{
 		$isSnoozedRow = $this->snoozing !== null && $job instanceof DatabaseJob;
 		$event = match (true) {
-			// These jobs have no delay or can be woken, and a tenant's database may still hide the queue's tables.
+			// Wait until the end for these jobs. They have no delay or can be woken, and a tenant's database may still
+			// hide the queue's tables.
 			$forModels, $isSnoozedRow => JobAttempted::class,
 			// Another driver's release(), or the job's own, may decide to delete or fail the job instead.
 			!Contention::knows($job), $this->snoozing === null && self::overridesRelease($this->job) => null,
-			// The next worker would meet Laravel 13's marker for a crash.
+			// Wait until the end, or the next worker would find the marker with which Laravel 13 detects a crash.
 			self::countsCrashes($job) => JobAttempted::class,
-			// Earlier middleware may hold a lock that the next worker would meet, because a delay can end at once.
+			// Wait for the earlier middleware. It may hold a lock of its own, which the next worker would find busy,
+			// because a delay can end at once.
 			!$this->caller->isRepeatable => JobProcessed::class,
 			default => null,
 		};
@@ -109,7 +113,8 @@ final class Requeue
 		}
 		JobRun::markReleased($job);
 		$postponed = static function () use ($job, $step, $isSnoozedRow): void {
-			// The application's own fail() or release() wins. The UPDATE of a snoozed row checks the latter itself.
+			// Skip the step if the application has called fail() or release() itself. For a snoozed row, the UPDATE
+			// checks for such a release.
 			if (!$job->hasFailed() && ($isSnoozedRow || !QueuedJobs::hasReturned($job))) {
 				$step();
 			}
@@ -130,7 +135,8 @@ final class Requeue
 
 	private function refundAndRelease(Contention $contention, int $delay): void
 	{
-		// Middleware that deletes a job may have dispatched a copy of it.
+		// Do not release a job that middleware has deleted, because that middleware may have dispatched a copy of the
+		// job.
 		if (!$contention->job->isDeleted()) {
 			$this->release($contention, $this->refund($contention, $delay));
 		}
@@ -152,7 +158,10 @@ final class Requeue
 		$this->snoozing?->snoozed($delay);
 	}
 
-	/** Laravel's release() would insert a new row behind all others, but a snoozed job keeps its position. */
+	/**
+	 * Releases a database job by updating its row, so that a snoozed job keeps its position. Laravel's release() would
+	 * insert a new row behind all others.
+	 */
 	private static function releaseInPlace(DatabaseJob $job, int $delay): void
 	{
 		// @phpstan-ignore property.notFound (the record has the row's columns)

@@ -36,11 +36,12 @@ final class SnoozedCount
 		LUA;
 
 	/**
-	 * Counts the jobs of some lists. Each list's key is followed by that of its queue's delayed jobs. A job that has
-	 * returned by itself is still in its list, so the oldest 1,000 entries are checked.
+	 * Counts the snoozed jobs in some Redis lists. In KEYS, each list's key is followed by the key of its queue's
+	 * delayed jobs. A job whose delay has ended without a wake-up is still in its list, so the script checks the oldest
+	 * 1,000 entries against the delayed jobs.
 	 *
-	 * It stops after a few hundred small entries or fewer large ones, so that Redis is not blocked. It returns the
-	 * entry at which the last list has to be continued, or 0, and then what to add to the count of each list.
+	 * The script stops after a few hundred small entries or fewer large ones, so that Redis is not blocked. It returns
+	 * the entry at which the last list has to be continued, or 0, and then what to add to the count of each list.
 	 */
 	private const COUNT = <<<'LUA'
 		local answer, entry, budget = {0}, tonumber(ARGV[1]), 250000
@@ -61,7 +62,10 @@ final class SnoozedCount
 		return answer
 		LUA;
 
-	/** Identifies a lock in a queue. This is stored data. */
+	/**
+	 * Returns the tag that identifies a lock in a queue. Tags are stored with the jobs, so their format must not
+	 * change.
+	 */
 	public static function tag(Store $store, string $name): string
 	{
 		return hash('xxh128', $store->lockPrefix() . $name);
@@ -90,7 +94,10 @@ final class SnoozedCount
 		return new SnoozedSummary('Parked jobs on the redis and database queues', $counts, $tag, $problems);
 	}
 
-	/** @return array<string> one for each Redis connection and table, because several may only differ in their queue */
+	/**
+	 * @return array<string> the names of the queue connections: only one for each Redis connection or table, because
+	 *        several may differ only in their default queue
+	 */
 	private static function connections(): array
 	{
 		$names = [];
@@ -118,7 +125,7 @@ final class SnoozedCount
 			$answer = $redis->eval(self::SCAN, 1, 'queues:', $cursor) ?: throw new RuntimeException('SCAN has failed');
 			$cursor = array_shift($answer);
 			foreach ($answer as [$name, $tag]) {
-				// By key, because a scan can return a key twice.
+				// Index the lists by their key, because a scan can return a key twice.
 				$lists["$name:parked:$tag"] = [$tag, "$name:delayed"];
 			}
 		} while ($cursor !== '0');
@@ -156,7 +163,8 @@ final class SnoozedCount
 	/** @return iterable<array{string, int}> tags and counts */
 	private static function inTable(DatabaseQueue $queue, string $table): iterable
 	{
-		// Every application has this connection in its configuration, even if it has never created the table.
+		// Check that the table exists, because every application has this connection in its configuration, even if it
+		// has never created the table.
 		if (!$queue->getDatabase()->getSchemaBuilder()->hasTable($table)) {
 			return;
 		}
@@ -164,7 +172,8 @@ final class SnoozedCount
 			->whereNull('reserved_at')->where('payload', 'like', '%"' . Contention::SNOOZED . '":%');
 		foreach ($rows->lazyById(200) as $row) {
 			$field = (array) (json_decode($row->payload, true)[Contention::SNOOZED] ?? []);
-			// A job that has been released for another reason since then has a new ID.
+			// Count the row only if the field names its own ID. A job that was later released for another reason has a
+			// new ID, and is no longer snoozed.
 			if (str_ends_with((string) reset($field), ":$row->id")) {
 				yield [explode(':', reset($field))[0], 1];
 			}

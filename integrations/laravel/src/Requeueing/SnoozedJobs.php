@@ -16,30 +16,36 @@ use RedisLock\Laravel\Queue\JobsTable;
 use RedisLock\Laravel\Queue\QueuedJobs;
 
 /**
- * The jobs that are snoozed for one lock in the queue of a given job. Each is an ordinary delayed job, and only its
- * delay is ever changed. So no failure here can lose or double a job.
+ * The jobs that are snoozed for one lock in the queue of a given job. A snoozed job is an ordinary delayed job, and
+ * this class only ever changes its delay. So no failure here can lose or duplicate a job.
  *
  * @internal
  */
 final class SnoozedJobs
 {
-	/** Fewer due rows hold up no queue, so they get their own deliveries. */
+	/**
+	 * The fewest due rows that postponeOthers() delays. Fewer rows do not hold up a queue, so they are delivered as
+	 * usual.
+	 */
 	private const MIN_POSTPONED = 5;
 
 	/** How many due rows are searched, because the backlog can have any length. */
 	private const MAX_POSTPONED = 1000;
 
-	/** How many rows on each side of the job's own are searched without a flag. */
+	/** How many rows before and after the job's own row are searched if the lock has no SnoozedFlag. */
 	private const NEIGHBORS = 100;
 
-	/** A job that is snoozed again replaces its earlier entry. */
+	/** Adds a job to the lock's list of snoozed jobs. A job that is snoozed again replaces its earlier entry. */
 	private const ADD = <<<'LUA'
 		redis.call('ZREM', KEYS[1], ARGV[1])
 		redis.call('ZADD', KEYS[1], ARGV[2], ARGV[3])
 		return redis.call('EXPIRE', KEYS[1], ARGV[4])
 		LUA;
 
-	/** Skips the jobs that are no longer delayed. The last key wakes a worker that blocks. */
+	/**
+	 * Wakes the first job of the list that is still delayed. A push to the last key wakes a worker that is blocked on
+	 * the queue.
+	 */
 	private const WAKE = <<<'LUA'
 		for _ = 1, 1000 do
 			local job = redis.call('ZPOPMIN', KEYS[1])[1]
@@ -70,16 +76,20 @@ final class SnoozedJobs
 	public function fields(bool $mayBePostponed): array
 	{
 		if ($this->job instanceof RedisJob) {
-			// The job's place in line.
+			// Keep the job's place in line, which is the time at which it was first snoozed.
 			$place = $this->job->payload()[Contention::SNOOZED] ?? sprintf('%.6F', microtime(true));
 			return [Contention::SNOOZED => $place];
 		}
-		// A job that backs off later has another id and more attempts, so neither text matches its row then.
+		// Include the row's ID. If the job is later released with an ordinary backoff, it gets another ID and more
+		// attempts, so that neither of our two texts matches its row any more.
 		$row = "$this->tag:{$this->job->getJobId()}";
 		return [Contention::SNOOZED => $mayBePostponed ? [$row, $this->group($this->job->attempts() - 1)] : $row];
 	}
 
-	/** Call it after the job's release. A database only needs the flag, because the payload identifies a snoozed row. */
+	/**
+	 * Registers the job as snoozed. Call it after the job's release. A database queue only needs the SnoozedFlag,
+	 * because the payload identifies a snoozed row.
+	 */
 	public function add(): void
 	{
 		if ($this->job instanceof RedisJob) {
@@ -87,14 +97,16 @@ final class SnoozedJobs
 			$place = (string) (float) (json_decode($payload, true)[Contention::SNOOZED] ?? 0);
 			$this->evaluate($this->job, self::ADD, $this->job->getRawBody(), $place, $payload, $this->longestDelay + 1);
 		} else {
-			// The job is snoozed in any case. Clocks differ a little.
+			// Ignore a failure, because the job is snoozed even without the flag. Add two seconds, because clocks
+			// differ a little.
 			rescue(fn () => $this->flag->setFor($this->longestDelay + 2), report: false);
 		}
 	}
 
 	/**
-	 * Call it after add(). In a database, snoozed rows go before all later jobs each time that their delay ends, so
-	 * hundreds of them would block the queue. They would be refused as this job was, so they are delayed with it.
+	 * Delays the other due rows that are snoozed for this lock, because they would find the lock busy just as this job
+	 * did. Call it after add(). In a database queue, snoozed rows go before all later jobs each time that their delay
+	 * ends, so hundreds of them would block the queue.
 	 *
 	 * @param int $waited seconds since this job first found the lock held
 	 */
@@ -112,10 +124,12 @@ final class SnoozedJobs
 		if (count($ids) < self::MIN_POSTPONED) {
 			return;
 		}
-		// Some holders wake nobody. So the jobs return one by one, about when their own doubling delays would end.
+		// Spread the delays, because some holders wake nobody. The jobs then return one by one, about when their own
+		// doubling delays would end.
 		$spread = max(0, min($waited, $this->longestDelay - $delay));
 		$time = sprintf('%d + (id - %d) %% %d', $now + $delay, $ids->min(), $spread + 1);
-		// By primary key alone: through the index of the queue, MySQL could deadlock with a worker's DELETE.
+		// Update by primary key alone. If MySQL used the index of the queue, the update could deadlock with a worker's
+		// DELETE.
 		$rows = JobsTable::of($this->job)->whereIntegerInRaw('id', $ids)->where($isDue);
 		JobsTable::updateByPrimaryKey($rows, ['available_at' => new Expression($time)]);
 	}
@@ -125,7 +139,8 @@ final class SnoozedJobs
 	 * its jobs is woken, because it would only be snoozed again.
 	 *
 	 * @param non-empty-list<self> $locks those of one job
-	 * @param bool $wasSnoozed this job has been snoozed itself, so others may be, even if their flag has gone
+	 * @param bool $wasSnoozed whether this job has been snoozed itself. If so, other jobs may be snoozed too, even if
+	 *        the SnoozedFlag is gone
 	 */
 	public static function wakeOneOfEach(array $locks, bool $wasSnoozed): void
 	{
@@ -141,11 +156,16 @@ final class SnoozedJobs
 		}
 		$now = Carbon::now()->getTimestamp();
 		$flagged = $wasSnoozed ? $locks : self::withFlag($locks);
-		foreach (self::ifAny($flagged, static fn (array $tags): array => $locks[0]->findInQueue($now, $tags)) as $lock) {
+		$candidates = self::ifAny($flagged, static fn (array $tags): array => $locks[0]->findInQueue($now, $tags));
+		foreach ($candidates as $lock) {
 			$lock->wakeRow(($lock->isFree)() ? $lock->findInQueue($now, [$lock->tag]) : [], $now);
 		}
 		$others = array_diff_key($locks, $flagged);
-		foreach (self::ifAny($others, static fn (array $tags): array => $locks[0]->findAmongNeighbors($now, $tags)) as $lock) {
+		$candidates = self::ifAny(
+			$others,
+			static fn (array $tags): array => $locks[0]->findAmongNeighbors($now, $tags),
+		);
+		foreach ($candidates as $lock) {
 			$ids = $lock->findAmongNeighbors($now, [$lock->tag]);
 			$lock->wakeRow($ids !== [] && ($lock->isFree)() ? $ids : [], $now);
 		}
@@ -162,7 +182,8 @@ final class SnoozedJobs
 	}
 
 	/**
-	 * A failure ends the search, because each further flag would wait for Redis again.
+	 * Returns the locks whose SnoozedFlag is set. A failure ends the search, because each further flag would wait for
+	 * Redis again.
 	 *
 	 * @param list<self> $locks
 	 * @return array<int, self> with their keys
@@ -170,11 +191,14 @@ final class SnoozedJobs
 	private static function withFlag(array $locks): array
 	{
 		$hasFlag = static fn (self $lock): bool => $lock->flag->isSet();
-		return Release::findsRedisSilent() ? [] : rescue(static fn () => array_filter($locks, $hasFlag), [], report: false);
+		return Release::findsRedisSilent()
+			? []
+			: rescue(static fn () => array_filter($locks, $hasFlag), [], report: false);
 	}
 
 	/**
-	 * Spares a list the queries for each lock if one query for all of them finds nothing.
+	 * Returns the given locks, or none if one query for all of them finds no snoozed row. A list then needs no query
+	 * for each lock.
 	 *
 	 * @param array<int, self> $locks
 	 * @param Closure(list<string>): array<int|string> $find gets their tags
@@ -202,7 +226,8 @@ final class SnoozedJobs
 	 */
 	private function findInQueue(int $now, array $tags): array
 	{
-		// Snoozed rows lie before the backlog. Counting ready rows too ends the search there, however long it is.
+		// Include ready rows in the limited search. Snoozed rows lie before the backlog of ready rows, so the search
+		// ends there, however long the backlog is.
 		$rows = $this->rows()->whereNull('reserved_at')->where('available_at', '<=', $now + $this->longestDelay)
 			->where(static function (Builder $rows) use ($now, $tags): void {
 				$rows->where('available_at', '<=', $now);
@@ -215,15 +240,16 @@ final class SnoozedJobs
 	}
 
 	/**
-	 * A row has no flag if Redis has lost it, or if version 2.0 has snoozed the row. Workers take rows in the order of
-	 * their IDs, so a job that has met this one is usually among the next rows that still exist.
+	 * Searches the rows near this job's row, for snoozed jobs that have no SnoozedFlag. The flag is missing if Redis
+	 * has lost it, or if version 2.0 has snoozed the row. Workers take rows in the order of their IDs, so a job that
+	 * found this job's lock busy is usually among the next rows that still exist.
 	 *
 	 * @param list<string> $tags
 	 * @return array<int|string> as findInQueue()
 	 */
 	private function findAmongNeighbors(int $now, array $tags): array
 	{
-		// With this condition in WHERE, the limit would not bound the search.
+		// Test for the tag outside the WHERE clause, because the limit would otherwise not bound the search.
 		$hasTag = implode(' or ', array_fill(0, count($tags), 'payload like ?'));
 		$isSnoozed = 'queue = ? and reserved_at is null and available_at between ? and ? and '
 			. (count($tags) === 1 ? $hasTag : "($hasTag)");
@@ -237,7 +263,10 @@ final class SnoozedJobs
 			->whereNotNull('parked')->orderBy('parked')->pluck('parked')->all();
 	}
 
-	/** Matches the start of a value in our field. A job's text cannot imitate the key, as JSON escapes quotes. */
+	/**
+	 * Returns a LIKE pattern for the start of a value in our payload field. A job's own text cannot imitate the field's
+	 * key, because JSON escapes quotes.
+	 */
 	private static function pattern(string $value): string
 	{
 		return '%"' . Contention::SNOOZED . "\":%\"$value%";
@@ -249,7 +278,10 @@ final class SnoozedJobs
 		return "$this->tag-$this->longestDelay-$attempts";
 	}
 
-	/** The keys begin with that of the queue, so they share its slot in a cluster. */
+	/**
+	 * Runs a script on the job's queue. All its keys begin with the queue's key, so that they share one slot in a
+	 * cluster.
+	 */
 	private function evaluate(RedisJob $job, string $script, string|int ...$arguments): mixed
 	{
 		$queue = QueuedJobs::redisKey($job->getRedisQueue(), $job->getQueue());

@@ -22,7 +22,10 @@ use RedisLock\Laravel\Queue\JobRun;
  */
 final class Snoozing
 {
-	/** Seconds. Waiting for a short holder is cheaper than a second delivery. */
+	/**
+	 * Seconds that a job waits for its lock before it is snoozed. Waiting for a short holder is cheaper than a second
+	 * delivery.
+	 */
 	private const MOMENT = 0.02;
 
 	private readonly WaitHistory $history;
@@ -36,7 +39,7 @@ final class Snoozing
 
 	public readonly SnoozedJobs $jobs;
 
-	/** Call it before the job runs, because the job may switch the store to another tenant. */
+	/** Create this object before the job runs, because the job may switch the store to another tenant. */
 	public function __construct(
 		private readonly Contention $contention,
 		private readonly Caller $caller,
@@ -55,7 +58,7 @@ final class Snoozing
 
 	/**
 	 * @param Closure(float): ?int $acquire waits that many seconds for the lock
-	 * @param float $fullWait what the job waits where snoozing could harm it
+	 * @param float $fullWait seconds to wait if snoozing could harm the job
 	 * @param float|null $turnWait for a list that takes its locks in order: how long it may wait in line, whoever holds
 	 *        the lock
 	 * @return int|null the fence
@@ -65,7 +68,8 @@ final class Snoozing
 		$now = Carbon::now()->getTimestamp();
 		$deadline = min($this->contention->end(), $this->contention->job->retryUntil() ?: PHP_INT_MAX);
 		if ($deadline - $now <= $this->longestDelay || !$this->caller->isRepeatable) {
-			// A snoozed job might return too late, or be counted twice by a rate limiter.
+			// Wait for the full time, because a snoozed job might return after its deadline, or be counted twice by a
+			// rate limiter.
 			$fence = $acquire($fullWait);
 			if ($fence === null && $turnWait > $fullWait) {
 				// Subtract the first wait, because both waits together could use up the job's timeout.
@@ -73,7 +77,8 @@ final class Snoozing
 				$fence = $this->waitInLine($waitForRest, $fullWait, $turnWait);
 			}
 		} elseif ($this->history->hasRecentTimeout() && $this->isHeldLongerThan($turnWait ?? $fullWait)) {
-			// Otherwise, many locks that are held for long would cost a wait each. A recent holder is still worth one.
+			// Do not wait for a long holder if a recent wait has timed out, because many locks that are held for long
+			// would cost a wait each. A holder that has only just begun is still worth a wait.
 			$fence = $acquire(0.0);
 		} else {
 			$fence = $acquire($this->history->lastRefused === $this->tag ? 0.0 : self::MOMENT)
@@ -86,7 +91,7 @@ final class Snoozing
 	/** Call it when the job has this lock. */
 	public function acquired(): void
 	{
-		// The long holder has gone, so the next one is worth a wait again.
+		// End the pause in waiting. The long holder has gone, so the next holder is worth a wait again.
 		$this->history->endPause($this->waiterName);
 	}
 
@@ -100,7 +105,8 @@ final class Snoozing
 	public function snoozed(int $delay): void
 	{
 		if (JobRun::canWaitFor(JobAttempted::class, $this->contention->job)) {
-			// Let nobody wake the job yet, because the next worker would meet what this one still holds for it.
+			// Register the job only when this worker has finished with it. If the job were woken earlier, the next
+			// worker would run into what this worker still holds for the job.
 			JobRun::after($this->contention->job, $this->jobs->add(...));
 		} else {
 			$this->jobs->add();
@@ -110,20 +116,25 @@ final class Snoozing
 			$waited = $this->contention->secondsWaited();
 			JobRun::after($this->contention->job, fn () => $this->jobs->postponeOthers($delay, $waited));
 		}
-		// The holder may have ended before it could see this job.
+		// Wake a job ourselves if the lock is free by now, because the holder may have ended before it could see this
+		// job.
 		(new WakeUps($this->contention))->add($this->jobs);
 	}
 
-	/** A job with a deadline needs each of its own deliveries. One that has had the lock was not refused. */
+	/**
+	 * Whether postponeOthers() may delay this job. It may not delay a job with a deadline, which needs each of its own
+	 * deliveries, or a job that has had the lock, and so was not refused.
+	 */
 	private function mayBePostponed(): bool
 	{
 		return !$this->contention->hasDeadline() && !$this->contention->hadLock;
 	}
 
 	/**
-	 * One worker for each lock and queue waits if the holder will not wake the job. It also waits for an overdue job,
-	 * because other waiters could keep the lock from snoozed jobs for ever. Nobody waits for a holder that has outlasted
-	 * such a wait already.
+	 * Waits for the lock in this worker, instead of snoozing the job. Only one worker for each lock and queue does so,
+	 * and only in two cases: the holder will not wake the job, or the job is overdue, because other waiters could keep
+	 * the lock from snoozed jobs for ever. No worker waits for a holder that has already had the lock for longer than
+	 * the wait.
 	 *
 	 * @param Closure(float): ?int $acquire
 	 */
@@ -156,10 +167,13 @@ final class Snoozing
 		return null;
 	}
 
-	/** It goes by the fencing token, because most holders that are not jobs store no details. */
+	/**
+	 * Whether the current holder has had the lock for longer than this. The age is estimated from the fencing token,
+	 * because most holders that are not jobs store no start time.
+	 */
 	private function isHeldLongerThan(float $seconds): bool
 	{
-		// If Redis is failing, the acquire call that follows retries and reports that.
+		// Ignore a failure of Redis here, because the acquire call that follows retries and reports it.
 		$lock = rescue(fn (): array => $this->client->inspect($this->name), report: false);
 		return isset($lock['fence']) && $lock['held'] && $this->history->ageOf($lock['fence']) > $seconds;
 	}

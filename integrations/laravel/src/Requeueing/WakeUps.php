@@ -7,8 +7,8 @@ namespace RedisLock\Laravel\Requeueing;
 use RedisLock\Laravel\Queue\JobRun;
 
 /**
- * Wakes one snoozed job for each of a job's locks when that job ends. It takes the locks together, so that a list
- * searches the queue only once if nobody waits.
+ * Wakes one snoozed job for each of a job's locks when that job ends. All locks are handled together, so that a job
+ * with a list searches the queue only once if nobody waits.
  *
  * @internal
  */
@@ -31,6 +31,8 @@ final class WakeUps
 
 	private function run(): void
 	{
-		SnoozedJobs::wakeOneOfEach(array_values($this->locks), $this->contention->refunds > 0);
+		if ($this->locks !== []) {
+			SnoozedJobs::wakeOneOfEach(array_values($this->locks), $this->contention->refunds > 0);
+		}
 	}
 }

@@ -24,7 +24,7 @@ use ReflectionMethod;
  */
 final class Signature
 {
-	/** These only read, so they need no lock, and cannot make a signature valid. */
+	/** The middleware that only reads. It needs no lock, and cannot make an invalid signature valid. */
 	private const READERS = [SubstituteBindings::class, Authorize::class];
 
 	/** @param bool $isFinal false if middleware before "signed" could still change the URL or the key */
@@ -51,7 +51,10 @@ final class Signature
 		return null;
 	}
 
-	/** Leaves out a subclass with its own handle(), which may use up a link when it is asked. */
+	/**
+	 * Whether the class checks a signature with Laravel's own handle(). A subclass with its own handle() is not asked
+	 * early, because it may use up a one-time link.
+	 */
 	private static function isLaravelsCheck(string $class): bool
 	{
 		$check = is_a($class, ValidateSignature::class, true) ? app($class) : null;

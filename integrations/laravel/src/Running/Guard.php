@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace RedisLock\Laravel\Running;
 
 /**
- * What a checkpoint asks of the work under its locks.
+ * The methods that a checkpoint calls on work that runs under locks.
  *
  * @internal
  */
@@ -14,6 +14,6 @@ interface Guard
 	/** Throws a LostException if a lock is lost, the work may not go on, and it can be stopped here. */
 	public function checkpoint(bool $atCommit): void;
 
-	/** Cleans up once if the work has been interrupted. */
+	/** Cleans up if the work has been interrupted. Further calls do nothing. */
 	public function handleInterruption(): void;
 }

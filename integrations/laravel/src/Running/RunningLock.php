@@ -15,9 +15,9 @@ use RedisLock\Pdo\Writes\Scope;
 use RedisLock\Pdo\Writes\UnfinishedException;
 
 /**
- * One lock of a job, a route or run(), and all that is known about it. Acquisition puts it on the stack and ends it.
- * The comment of each field names the class that sets it. What only lasts while the work runs is cleared by that class
- * too, and the rest goes with this object.
+ * The state of one lock of a job, a route or run(). Acquisition adds this object to the stack of running locks, and
+ * removes it. The comment of each field names the class that sets the field. That class also clears a field that only
+ * applies while the work runs. The other fields last as long as this object.
  *
  * @internal
  */
@@ -35,31 +35,43 @@ final class RunningLock
 	/** From Acquisition, once the lock was acquired in Redis. */
 	public ?Reacquisition $reacquisition = null;
 
-	/** @var (Closure(): bool)|null from Confirmation, while fenced work runs. It asks Redis whether that may go on */
+	/**
+	 * @var (Closure(): bool)|null set by Confirmation while fenced work runs. The closure asks Redis whether the work
+	 *        may continue
+	 */
 	public ?Closure $confirm = null;
 
-	/** From GuardedRun, while checkpoints may stop the work. Only the work's first lock has it. */
+	/** Set by GuardedRun while checkpoints may stop the work. In a list, only the first lock has the guard. */
 	public ?Guard $guard = null;
 
-	/** From StaleSaves, which numbers fenced work in the order in which it begins. Only its first lock has the number. */
+	/**
+	 * Set by StaleSaves, which numbers fenced work in the order in which it begins. In a list, only the first lock has
+	 * the number.
+	 */
 	public int $number = 0;
 
 	/** From UnfinishedWork: the queue's job in which the work has begun. */
 	public ?Job $queued = null;
 
-	/** From UnfinishedWork, until end(): the first flagged ID that the work has met. */
+	/**
+	 * Set by UnfinishedWork, and cleared by end(): the exception for the first once() ID that the work has found
+	 * flagged as unfinished.
+	 */
 	public ?UnfinishedException $flagged = null;
 
-	/** From OldSnapshot, as the next two, while the work runs inside a caller's transaction on MySQL. */
+	/** Set by OldSnapshot, like the next two fields, while the work runs inside a caller's transaction on MySQL. */
 	public ?Scope $oldScope = null;
 
 	/** @var array<string, Connection> */
 	public array $oldConnections = [];
 
-	/** @var array<string, PDO> those transactions, by their connection */
+	/** @var array<string, PDO> the PDO objects of the caller's open transactions, by connection name */
 	public array $oldTransactions = [];
 
-	/** @var array<string, string> from CurrentReads: what makes a read lock its rows, by connection */
+	/**
+	 * @var array<string, string> set by CurrentReads: the SQL clause that makes a read lock its rows, by connection
+	 *        name
+	 */
 	public array $readClauses = [];
 
 	/**
@@ -79,7 +91,7 @@ final class RunningLock
 	) {
 	}
 
-	/** @return array<int, self> those of all fibers, outermost first */
+	/** @return array<int, self> the running locks of all fibers, outermost first */
 	public static function all(): array
 	{
 		return self::$stack;
@@ -95,7 +107,10 @@ final class RunningLock
 		return null;
 	}
 
-	/** Call it before the lock is acquired, so that there is no moment in which it is held and nobody knows it. */
+	/**
+	 * Adds the lock to the stack. Call it before the lock is acquired, so that the lock is never held without being on
+	 * the stack.
+	 */
 	public function begin(): void
 	{
 		self::$stack[spl_object_id($this)] = $this;
@@ -104,7 +119,8 @@ final class RunningLock
 	public function end(): void
 	{
 		unset(self::$stack[spl_object_id($this)]);
-		// Their stack traces lead back to the lock, and would keep that and a database connection alive.
+		// Drop the stored exceptions, because their stack traces refer to this object, and would keep the lock and a
+		// database connection alive.
 		$this->flagged = null;
 		if ($this->claim !== null) {
 			$this->claim->refusal = null;

@@ -14,8 +14,8 @@ use RedisLock\Laravel\Cache\TaskLease;
 use RedisLock\Laravel\Support\Environment;
 
 /**
- * Finds the tasks that the setting redislock.task_lease does not reach. Each method returns null if it does reach them,
- * and expects the setting to be on.
+ * Reports the tasks to which the setting redislock.task_lease cannot be applied. Each method assumes that the setting
+ * is on, and returns null if the setting does apply.
  *
  * @internal
  */
@@ -31,7 +31,8 @@ final class TaskReports
 		$reports = array_map(self::ofScheduledTask(...), $tasks);
 		$schedulerHasIt = array_filter($tasks, static fn (Event $task): bool =>
 			$task->withoutOverlapping && $task->mutex instanceof EventMutex && TaskLease::isOurs($task->mutex->store));
-		// An application may have the setting only for its scheduler, which can have a store of its own.
+		// Check the store of the jobs only if the scheduler does not use the setting. An application may have the
+		// setting only for its scheduler, which can have a store of its own.
 		$others = [self::ofCommandMutex(), $schedulerHasIt === [] ? self::ofStoreOfJobs() : null];
 		return array_values(array_filter([TaskLease::ofProcess(), ...$reports, ...$others]));
 	}
@@ -58,8 +59,9 @@ final class TaskReports
 	}
 
 	/**
-	 * None of our code runs for a lock in another store, and calling middleware() once more could have side effects. So
-	 * this only sees middleware in the job's payload, where listeners, mailables and notifications have it.
+	 * Checks the middleware in the job's payload, where listeners, mailables and notifications have theirs. Other
+	 * middleware is not seen, because none of our code runs for a lock in another store, and calling middleware() once
+	 * more could have side effects.
 	 */
 	public static function ofJob(Job $job): ?Report
 	{

@@ -46,12 +46,13 @@ trait InteractsWithLocks
 		});
 		$result = $takeover->during(static function () use ($callback): mixed {
 			$result = $callback();
-			// The result of dispatch() only dispatches its job when it is destroyed.
+			// Drop a PendingDispatch here, because it only dispatches its job when it is destroyed.
 			return $result instanceof PendingDispatch ? null : $result;
 		});
 		$failure = $takeover->failure();
 		if ($failure !== null) {
-			// The worker and the kernel catch the error of a lock that cannot be created, so let it name the cause.
+			// Look the store up again, so that its exception names the cause. The worker and the kernel catch the error
+			// of a lock that cannot be created.
 			$stores = app(LockStores::class);
 			$stores->fenced($stores->find($store), $store, $name, lease: 30.0);
 		}

@@ -17,8 +17,8 @@ use WeakReference;
 /**
  * The lock of a unique job, from its acquisition until the job is in a queue.
  *
- * Laravel has no event for a failed push. So this object lives as long as the job's object. If it ends before the job
- * was queued, it releases the lock.
+ * Laravel has no event for a failed push. So this object lives as long as the job's object, and releases the lock if it
+ * is destroyed before the job was queued.
  *
  * The lock of a unique job that will never run stays until it expires in these cases:
  * - queue:clear or horizon:clear has removed the job, unless it was pending or delayed on a "redis" or "database"
@@ -40,7 +40,10 @@ abstract class DispatchLock
 	/** @var list<array{?Queue, ?string}> the queues that may have the job: several after a failover. Null: unknown */
 	private array $queues = [];
 
-	/** How many of those queues hold the job back for a commit that has not come, and so cannot have it. */
+	/**
+	 * How many of $queues are delaying the job until a commit that has not happened yet. Those queues cannot contain
+	 * the job.
+	 */
 	private int $heldBack = 0;
 
 	private bool $pushBegan = false;
@@ -57,17 +60,21 @@ abstract class DispatchLock
 		$this->releaseUnlessQueued();
 	}
 
-	/** The job has got its payload for this queue. */
+	/** Records that the job's payload has been created for this queue. */
 	public function goesTo(?Queue $queue, ?string $name): void
 	{
 		$this->queues[] = [$queue, $name];
 	}
 
-	/** The last queue will only push the job after the commit. Our callback runs just before that of the queue. */
+	/**
+	 * Records that the last queue will only push the job after the commit. Our after-commit callback runs just before
+	 * the queue's.
+	 */
 	public function holdBack(): void
 	{
 		$this->heldBack++;
-		// Keep it weak, so that a job whose payload then fails does not keep its lock until the transaction ends.
+		// Use a weak reference, so that a job whose payload then fails does not keep its lock until the transaction
+		// ends.
 		$reference = WeakReference::create($this);
 		app('db.transactions')->addCallback(static function () use ($reference): void {
 			$dispatch = $reference->get();
@@ -84,7 +91,7 @@ abstract class DispatchLock
 		return $queue instanceof DatabaseQueue ? $queue->getDatabase() : null;
 	}
 
-	/** From here on the lock is the job's. */
+	/** Hands the lock over to the job, so that this object no longer releases it. */
 	public function settle(): void
 	{
 		$this->queues = [];
@@ -100,14 +107,16 @@ abstract class DispatchLock
 	abstract public function payload(): array;
 
 	/**
-	 * Call it only when the push is over. A push can throw after the queue has stored the job, so this asks the queue.
+	 * Releases the lock unless the job is in a queue. Call it only when the push is over. It asks the queue, because a
+	 * push can throw after the queue has stored the job.
 	 *
 	 * @return bool whether it released the lock
 	 */
 	public function releaseUnlessQueued(): bool
 	{
 		$queues = $this->queues;
-		// A search reads the whole queue, and a rollback can end thousands of dispatches.
+		// Search only if the job may have been pushed, because a search reads the whole queue, and a rollback can end
+		// thousands of dispatches.
 		$needsSearch = $this->pushBegan || $this->heldBack < count($queues);
 		$this->settle();
 		if ($queues === [] || $this->process !== Host::processId()) {
@@ -128,7 +137,7 @@ abstract class DispatchLock
 			}
 			return $this->release();
 		} catch (Throwable $problem) {
-			// In a destructor, the application may have ended already.
+			// Ignore a failure of report(), because this may run in a destructor, after the application has ended.
 			rescue(static fn () => report($problem), report: false);
 			return false;
 		}

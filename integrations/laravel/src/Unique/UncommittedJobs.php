@@ -28,7 +28,7 @@ final class UncommittedJobs
 		$this->jobs = new WeakMap();
 	}
 
-	/** Call it when the push has succeeded. */
+	/** Tracks the job until its transaction ends. Call it when the push has succeeded. */
 	public function follow(DispatchLock $dispatch): void
 	{
 		$database = $dispatch->database();
@@ -48,7 +48,7 @@ final class UncommittedJobs
 		$open = $database->transactionLevel();
 		foreach ($jobs as [$level, $dispatch]) {
 			if (!$committed && $level > $open) {
-				// It asks the queue, because MySQL may have committed the row implicitly.
+				// Ask the queue before releasing the lock, because MySQL may have committed the job's row implicitly.
 				$dispatch->releaseUnlessQueued();
 			} elseif ($open === 0) {
 				$dispatch->settle();

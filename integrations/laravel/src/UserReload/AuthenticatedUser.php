@@ -50,14 +50,14 @@ final class AuthenticatedUser
 			throw new AuthenticationException(guards: [$guard]);
 		}
 		self::unsetRelations($user);
-		// Hide the single models from the merge, which could replace a chosen team with the user's default team.
-		// Leave it the pivot, which cannot always be read by its key.
+		// Hide the relations with a single model from the merge, which could replace a chosen team with the user's
+		// default team. Let the merge see the pivot, which cannot always be read by its key.
 		$chosen = array_filter($user->getRelations(), static fn (mixed $loaded): bool => $loaded instanceof Model);
 		unset($chosen['pivot']);
 		$user->setRelations(array_diff_key($user->getRelations(), $chosen));
 		$merge = new Merge($rows, new Batches($rows));
 		$merge->model($user, $fresh->withoutRelations());
-		// The fresh model has the relations that its class lists in $with.
+		// Add the fresh model's relations too, which are those that its class lists in $with.
 		$user->setRelations($chosen + $user->getRelations() + $fresh->getRelations());
 		if ($merge->byKey($chosen) !== []) {
 			throw new ConflictHttpException('The resource has changed. Try again.');
@@ -77,7 +77,7 @@ final class AuthenticatedUser
 	private static function storedPassword(Model $user): mixed
 	{
 		$stored = (clone $user)->setRawAttributes($user->getRawOriginal());
-		// A strict model throws if it has no password column.
+		// Catch the exception that a strict model throws if it has no password column.
 		return $stored instanceof Authenticatable ? rescue($stored->getAuthPassword(...), null, false) : null;
 	}
 
@@ -104,7 +104,10 @@ final class AuthenticatedUser
 		$model->setRawAttributes($model->getAttributes());
 	}
 
-	/** This is false if the name is no relation, or if middleware has evidently chosen the related model. */
+	/**
+	 * Whether Eloquent would load the same relation again. Returns false if the name is no relation, or if middleware
+	 * has evidently chosen the related model.
+	 */
 	public static function wouldLoadAgain(Model $model, string $name, mixed $loaded): bool
 	{
 		$relation = Merge::relation($model, $name);
@@ -117,7 +120,7 @@ final class AuthenticatedUser
 		}
 		$hasOne = ($relation instanceof HasOne || $relation instanceof MorphOne) && !$relation->isOneOfMany();
 		if ($hasOne || $relation instanceof BelongsTo) {
-			// A strict model throws if its foreign key was not selected.
+			// Catch the exception that a strict model throws if its foreign key was not selected.
 			return rescue(static fn (): bool => $relation->is($loaded), true, false);
 		}
 		return true;

@@ -20,13 +20,16 @@ use RedisLock\Laravel\Reload\RowKey;
  */
 final class TeamSwitch
 {
-	/** A column that points to another row, unlike a balance or a counter, whose changes are the lock's purpose. */
+	/**
+	 * Matches the name of a column that points to another row. Other columns, such as a balance, are expected to change
+	 * under the lock.
+	 */
 	private const REFERENCE = '/([a-z]Id|(?i:_(id|uuid|ulid|slug)|team|tenant|workspace|organi[sz]ation|company))$/';
 
 	/** @var array<array-key, string> the references that the middleware has seen, by column */
 	private readonly array $references;
 
-	/** @param array<mixed> $row the user's, as the middleware has seen it */
+	/** @param array<mixed> $row the user's row, as the middleware has seen it */
 	public function __construct(private readonly Model $user, array $row)
 	{
 		$foreignKeys = [];
@@ -38,7 +41,7 @@ final class TeamSwitch
 		$this->references = array_map(self::text(...), array_filter($row, $isReference, ARRAY_FILTER_USE_KEY));
 	}
 
-	/** Call this after the user's reload. */
+	/** Whether the user has moved to another team. Call this after the user's reload. */
 	public function hasHappened(): bool
 	{
 		$current = array_map(self::text(...), array_intersect_key($this->user->getRawOriginal(), $this->references));

@@ -9,8 +9,8 @@ use Throwable;
 use WeakReference;
 
 /**
- * Keeps Laravel's view of a connection's commits true. A fenced commit rolls back if it fails, and if the application
- * then repeats DB::commit(), Laravel reports a success without asking PDO.
+ * Keeps Laravel from reporting a failed commit as a success. A fenced commit rolls back if it fails, and if the
+ * application then repeats DB::commit(), Laravel reports a success without asking PDO.
  *
  * We make that repeated commit throw. This relies on the event TransactionCommitted, so we miss one repeated commit for
  * each afterCommit callback that has thrown earlier in the same job, and all of them under Event::fake().
@@ -19,7 +19,10 @@ use WeakReference;
  */
 final class Commits
 {
-	/** The commits that Laravel has not reported yet. It first runs their callbacks, which may use transactions too. */
+	/**
+	 * How many commits Laravel has not announced with TransactionCommitted yet. Laravel first runs a commit's
+	 * callbacks, which may use transactions too.
+	 */
 	private int $unreported = 0;
 
 	/** The message of the last commit, if it has failed. */
@@ -33,7 +36,8 @@ final class Commits
 	public function sent(): void
 	{
 		$this->error = null;
-		// Laravel does not report a transaction that the application has begun on the PDO object.
+		// Count only Laravel's own transactions, because Laravel fires no event for a transaction that the application
+		// has begun on the PDO object.
 		if ($this->db->get()?->transactionLevel() === 1) {
 			$this->unreported++;
 		}
@@ -43,7 +47,8 @@ final class Commits
 	{
 		$this->error = $problem->getMessage();
 		RollbackCallback::wrapAll();
-		// Tell Laravel, which would keep the afterCommit callbacks for the next transaction.
+		// Roll back in Laravel too, because Laravel would otherwise keep the afterCommit callbacks for the next
+		// transaction.
 		$this->db->get()?->rollBack(0);
 	}
 

@@ -15,8 +15,9 @@ use RedisLock\Pdo\CannotFenceException;
 use RedisLock\Pdo\Writes\Scope;
 
 /**
- * Inside a caller's transaction, MySQL answers a plain SELECT from a snapshot that may predate the lock, and accepts a
- * write that is based on it. This puts such transactions under CurrentReads.
+ * Makes the work read current rows, through CurrentReads, if it runs inside a caller's transaction on MySQL. MySQL
+ * would otherwise answer a plain SELECT from a snapshot that may predate the lock, and accept a write that is based on
+ * that snapshot.
  *
  * Even after a fenced holder, the work can still read the old snapshot through a stored function, a view that MySQL
  * cannot merge, or a connection with its own PDO::ATTR_STATEMENT_CLASS.
@@ -25,7 +26,7 @@ use RedisLock\Pdo\Writes\Scope;
  */
 final class OldSnapshot
 {
-	/** Call it before the work of an exclusive lock, and call end() even if it throws. */
+	/** Call it before the work of an exclusive lock, and call end() even if this method throws. */
 	public static function begin(RunningLock $running): void
 	{
 		$connections = array_filter(DatabaseConnections::open(), self::isAffected(...));
@@ -56,19 +57,26 @@ final class OldSnapshot
 		array_map(PdoSwitch::offIfUnused(...), $connections);
 	}
 
-	/** Whether a plain read in this connection's transaction could miss an earlier holder. It may take the snapshot. */
+	/**
+	 * Whether a plain read in this connection's transaction could miss an earlier holder's commit. This call may take
+	 * the transaction's snapshot.
+	 */
 	public static function mayBeIn(Connection $db): bool
 	{
 		$pdo = $db->getPdo();
 		if (!$pdo instanceof FencedPdo) {
-			// With its own statement class, a connection is never watched.
+			// Assume an old snapshot if the connection has its own statement class, because we never watch such a
+			// connection.
 			return $pdo->getAttribute(PDO::ATTR_STATEMENT_CLASS)[0] !== PDOStatement::class;
 		}
 		$pdo->spoolCursor();
 		return CurrentReads::clauseOn($pdo->fenced, $pdo->defaultFence) !== null;
 	}
 
-	/** A caller that has begun its transaction on the PDO object may also commit it there, where we cannot see it. */
+	/**
+	 * Records a transaction that the caller has begun on the PDO object. The caller may also commit it there, where we
+	 * cannot see the commit.
+	 */
 	private static function recordIfUncounted(Connection $db): void
 	{
 		$pdo = $db->getRawPdo();
@@ -78,7 +86,8 @@ final class OldSnapshot
 				$pdo->fenced->recordClaims();
 			}
 		} catch (PDOException) {
-			// This must not hide the work's own outcome. The connection is lost, and its commit fails too.
+			// Ignore the error, so that it does not hide the work's own outcome. The connection is lost, so its commit
+			// fails too.
 		}
 	}
 

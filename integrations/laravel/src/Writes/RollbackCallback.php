@@ -14,9 +14,9 @@ use ReflectionProperty;
 use Throwable;
 
 /**
- * An afterRollBack() callback. Once the fence has rejected the job, it runs at most once, and its exception is only
- * reported, because the job fails for the rejection anyway. Until then, it behaves as it does without us, unless a
- * once() that fails has asked for its exception.
+ * Wraps an afterRollBack() callback of the application. Once the fence has rejected the job, the callback runs at most
+ * once, and its exception is only reported, because the job fails for the rejection anyway. Until then, the callback
+ * behaves as it does without us, unless a failing once() has asked for the callback's exception.
  *
  * Laravel only forgets a transaction after all its rollback callbacks have returned. After an exception, it would run
  * them again at the next rollback, outside the fence, and the afterCommit() callbacks at the next commit.
@@ -41,7 +41,10 @@ final class RollbackCallback
 	{
 	}
 
-	/** Call this before Laravel learns of a rollback. It has no event for that, and no way to replace a callback. */
+	/**
+	 * Wraps all pending rollback callbacks. Call this before Laravel learns of a rollback, because Laravel has no event
+	 * for that moment, and no way to replace a callback.
+	 */
 	public static function wrapAll(): void
 	{
 		foreach (self::transactions() as $transaction) {
@@ -50,8 +53,8 @@ final class RollbackCallback
 	}
 
 	/**
-	 * Call this before the transactions above that level may be rolled back. Laravel can then finish that rollback, and
-	 * repeats none of their callbacks.
+	 * Passes the exceptions of the rollback callbacks above this transaction level to $onFailure. Call this before
+	 * those transactions may be rolled back. Laravel can then finish the rollback, and repeats none of the callbacks.
 	 *
 	 * @param Closure(Throwable): void $onFailure
 	 */
@@ -66,7 +69,8 @@ final class RollbackCallback
 			$one->connection === $db->getName() && $one->level > $level;
 		$open = array_filter(self::openTransactions(), $isAbove);
 		foreach ($transactions as $transaction) {
-			// A committed savepoint only counts inside one of those, because an earlier one is the caller's.
+			// Include a committed savepoint only if it lies inside one of these transactions, because an earlier
+			// savepoint is the caller's.
 			foreach (self::isWithin($transaction, $open) ? self::wrap($transaction) : [] as $callback) {
 				$callback->onFailure = $onFailure;
 			}
@@ -83,7 +87,8 @@ final class RollbackCallback
 	 * Ends the transactions of a rejected job. Call this while the fence still applies to their callbacks.
 	 *
 	 * @param array<string, int> $levels from before the job
-	 * @param bool $wasAnyPending before the job. If not, whatever Laravel has failed to forget is the job's too
+	 * @param bool $wasAnyPending whether a transaction was pending before the job. If not, any transaction that Laravel
+	 *        has failed to forget is the job's too
 	 */
 	public static function finishAll(array $levels, bool $wasAnyPending): void
 	{
@@ -101,7 +106,8 @@ final class RollbackCallback
 
 	public function __invoke(): void
 	{
-		// Laravel also starts on the callbacks again if one of them has a transaction that is rejected.
+		// Do not run a second time after a rejection. Laravel also starts the callbacks again if one of them has a
+		// transaction that is rejected.
 		if ($this->hasBegun && self::isRejected()) {
 			return;
 		}
@@ -123,7 +129,7 @@ final class RollbackCallback
 	private static function wrap(DatabaseTransactionRecord $transaction): array
 	{
 		$callbacks = $transaction->getCallbacksForRollback();
-		// New callbacks are added at the end.
+		// Check only the last callback, because Laravel adds new callbacks at the end.
 		if ($callbacks !== [] && !$callbacks[array_key_last($callbacks)] instanceof self) {
 			$wrap = static fn (callable $one): self => $one instanceof self ? $one : new self($one(...));
 			$callbacks = array_map($wrap, $callbacks);
@@ -147,7 +153,8 @@ final class RollbackCallback
 	}
 
 	/**
-	 * The pending transactions lack a savepoint whose callback has thrown, although Laravel runs that one again.
+	 * Returns the open transactions. Laravel's list of pending transactions is not enough: it lacks a savepoint whose
+	 * callback has thrown, although Laravel runs that callback again.
 	 *
 	 * @return list<DatabaseTransactionRecord>
 	 */
@@ -172,7 +179,7 @@ final class RollbackCallback
 		return array_filter(Scope::on(null), static fn (Scope $scope): bool => $scope->refusal() !== null) !== [];
 	}
 
-	/** Null on Laravel 11, which has no rollback callbacks. */
+	/** Returns the transactions manager, or null on Laravel 11, which has no rollback callbacks. */
 	private static function manager(): ?DatabaseTransactionsManager
 	{
 		return property_exists(DatabaseTransactionRecord::class, 'callbacksForRollback')

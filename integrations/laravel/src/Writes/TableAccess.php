@@ -18,8 +18,8 @@ use RedisLock\Pdo\CannotFenceException;
 use ReflectionMethod;
 
 /**
- * Finds out whether a connection can write to its fence table, before that matters. A job's first query may only follow
- * a payment, which each retry would repeat.
+ * Checks before a job starts whether a connection can write to its fence table. The job's first query would show that
+ * too late: it may come after a payment, which each retry would then repeat.
  *
  * On PostgreSQL with PHP 8.5 or newer, our query could discard rows that the caller is streaming. Inside the caller's
  * transaction, each process therefore asks once in a new session. If that session cannot write to the table, and the
@@ -37,8 +37,8 @@ final class TableAccess
 	private static array $found = [];
 
 	/**
-	 * Call this before a job starts, while its scope is open. Any other failure is left to the job's first query,
-	 * because the job may need no database, or choose its tenant later.
+	 * Throws if the connection cannot use its fence table. Call this before a job starts, while its scope is open. Any
+	 * other failure is left to the job's first query, because the job may need no database, or choose its tenant later.
 	 *
 	 * @param bool $isByDefault the job has not asked for fenced writes
 	 * @throws CannotFenceException
@@ -49,12 +49,13 @@ final class TableAccess
 		$isConnected = $db?->getRawPdo() instanceof PDO;
 		$settings = Config::getFacadeRoot()->get('database')['connections'][$name] ?? [];
 		$place = serialize([$name, array_filter((array) $settings, is_scalar(...))]);
-		// A test may have no database at all.
+		// Skip the first check in a test, because a test may have no database at all.
 		if (isset(self::$found[$place]) ? !($isByDefault && $isConnected) : Environment::isTest()) {
 			return;
 		}
 		try {
-			// Connecting now would tie the job to the current settings, although it may still choose a tenant there.
+			// Check in a separate session. Opening the job's own connection now would tie the job to the current
+			// settings, although the job may still choose a tenant.
 			$isUsable = !$isConnected && self::isUsableInNewSession($name);
 			$elsewhere = static fn (): bool => isset(self::$found[$place]) || self::isUsableInNewSession($name);
 			if ($isUsable || self::check(DB::connection($name), $isByDefault, $elsewhere)) {
@@ -77,13 +78,14 @@ final class TableAccess
 		if (!$pdo instanceof FencedPdo) {
 			return false;
 		}
-		// The query would take the snapshot of a caller's transaction.
+		// Skip the check inside a caller's transaction if the job has asked for fenced writes, because the query would
+		// take that transaction's snapshot.
 		if ($pdo->inner->inTransaction() && !$isByDefault) {
 			return false;
 		}
 		$pdo->refuseOwnStatementClass();
-		// PDO does not tell whether the caller is streaming rows from PostgreSQL, which any query would discard. So
-		// this session is only asked if a refusal is likely.
+		// Query this session only if a refusal is likely. PDO does not tell whether the caller is streaming rows from
+		// PostgreSQL, and any query would discard those rows.
 		if ($pdo->inner->inTransaction() && $pdo->fenced->raw->mayStream && $isUsableElsewhere !== null) {
 			$isReadOnly = $db->transactionLevel() > 0 && ConnectionNotes::of($db)->isReadOnly;
 			if (!$isReadOnly && $isUsableElsewhere()) {
@@ -100,7 +102,10 @@ final class TableAccess
 		return true;
 	}
 
-	/** This session lacks what listeners do to the application's connection, so only a success is final. */
+	/**
+	 * Tries the fence table in a new session. Only a success is final, because the new session lacks the setup that
+	 * listeners give the application's connection.
+	 */
 	private static function isUsableInNewSession(string $name): bool
 	{
 		$manager = DB::getFacadeRoot();
@@ -113,7 +118,8 @@ final class TableAccess
 		} catch (CannotFenceException) {
 			return false;
 		} finally {
-			// A driver of the application may return a connection that is in use.
+			// Do not disconnect a connection that the application uses, which the application's own driver may have
+			// returned.
 			if (!in_array($db, DatabaseConnections::open(), true)) {
 				$db->disconnect();
 			}

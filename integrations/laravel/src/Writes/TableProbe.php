@@ -25,7 +25,8 @@ final class TableProbe
 	private const SAVEPOINT = 'SAVEPOINT redislock_access';
 
 	/**
-	 * Returns the reason why the session cannot claim, or null. It leaves an open transaction usable.
+	 * Returns the reason why the session cannot write to the fence table, or null if it can. An open transaction stays
+	 * usable.
 	 *
 	 * @throws PDOException for any other error
 	 */

@@ -18,8 +18,9 @@ use RedisLock\Pdo\Writes\Scope;
 /**
  * Guards the writes that fenced code makes where no fence table checks them.
  *
- * In production, a refusal could come after a payment and lose its record, so Redis confirms the lock instead. That
- * leaves a moment between the answer and the write, which is why development refuses a write that can overwrite.
+ * In production, a refusal could come after a payment and lose its record, so we ask Redis to confirm the lock instead.
+ * The lock can still be lost between that answer and the write. In development, we therefore refuse a write that can
+ * overwrite data.
  *
  * Neither check applies to unfenced_tables, to Unfenced::run(), or to the writes of a log channel, Telescope, Pulse,
  * spatie/laravel-activitylog and owen-it/laravel-auditing.
@@ -64,10 +65,10 @@ final class UnfencedWrites
 		if (!OtherStatement::mayChangeData($db, $statement)) {
 			return;
 		}
-		// A plain INSERT is how logs are written.
+		// Allow a plain INSERT, because it overwrites nothing, and logs are written that way.
 		$overwrites = $statement->mayOverwrite();
 		$name = ConnectionName::of($db);
-		// A once() of its own on that connection is what our other messages advise.
+		// Allow a write inside a separate once() on that connection, because our other messages advise exactly that.
 		$isInOnce = array_column(array_column(Scope::on($name), 'once'), $name) !== [];
 		if ($overwrites && !$isInOnce) {
 			$problem = sprintf(self::PROBLEM, $name);

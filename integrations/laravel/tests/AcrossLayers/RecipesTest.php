@@ -74,7 +74,8 @@ final class RecipesTest extends DatabaseTestCase
 		dispatch_sync(new Withdraw('W-1', 1, 60));
 		dispatch_sync(new Withdraw('W-1', 1, 60));
 		foreach ([60, -5] as $cents) {
-			$this->assertThrows(static fn () => dispatch_sync(new Withdraw('W-2', 1, $cents)), \RuntimeException::class);
+			$withdraw = static fn () => dispatch_sync(new Withdraw('W-2', 1, $cents));
+			$this->assertThrows($withdraw, \RuntimeException::class);
 		}
 		$this->assertSame([40, 100], $this->balances());
 	}

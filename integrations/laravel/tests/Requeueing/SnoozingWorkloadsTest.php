@@ -15,8 +15,8 @@ use RedisLock\Laravel\Tests\Support\ContendedQueueTestCase;
 use RedisLock\Laravel\Tests\Support\WaitObserver;
 
 /**
- * What jobs that find their locks held cost an unrelated job behind them. A change to snoozing easily helps one workload
- * and harms another, so they are all in one table.
+ * What jobs that find their locks held cost an unrelated job behind them. A change to snoozing easily helps one
+ * workload and harms another, so they are all in one table.
  *
  * Laravel's clock is frozen and advances by a fixed time for each delivery and each wait that times out. A short
  * request ends as soon as the worker begins a full wait for it. The counts are therefore the same on every machine.

@@ -25,8 +25,8 @@ use RedisLock\Pdo\Table\LockRow;
  */
 final class SuccessorCheck
 {
-	/** @var ArrayObject<string, array{PDO, string}|false> the sessions that it has opened, by connection; false: unusable */
-	private readonly ArrayObject $sessions;
+	/** @var ArrayObject<string, array{PDO, string}|false> the opened sessions, by connection; false: unusable */
+	private ArrayObject $sessions;
 
 	/**
 	 * @param list<string> $connections those that the job fences
