@@ -13,6 +13,7 @@ final class Wiring
 {
 	/**
 	 * @param Settings $resources what each resource of framework.lock names: a DSN, "redislock" or a service's class
+	 * @param bool $clientMayChange the Client service may differ from one use to the next, as it does between tenants
 	 * @param bool $usesStore a service other than those resources asks for the bundle's LockFactory or LockStore
 	 * @param bool $locksMessages the bundle's middleware exists, or one that the application has built
 	 * @param list<class-string> $messages the known classes of messages that name a lock
@@ -23,6 +24,7 @@ final class Wiring
 	public function __construct(
 		public readonly Settings $resources,
 		public readonly bool $hasOwnClient,
+		public readonly bool $clientMayChange,
 		public readonly bool $usesStore,
 		public readonly bool $usesSemaphores,
 		public readonly bool $locksMessages,

@@ -9,7 +9,7 @@ use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Definition;
 
 /**
- * Answers questions about the application's services. Use it after autowiring.
+ * Finds the application's own services in the container, and which services they use. Call it after autowiring.
  *
  * @internal
  */

@@ -24,7 +24,8 @@ use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Event\WorkerStartedEvent;
 
 /**
- * Registers the services that check the configuration at run time.
+ * Registers the checks of the configuration that happen at run time, along with the client and the logger that start
+ * and report them.
  *
  * @internal
  */

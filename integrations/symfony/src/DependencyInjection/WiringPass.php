@@ -49,6 +49,7 @@ final class WiringPass implements CompilerPassInterface
 		$container->getDefinition(Wiring::class)->setArguments([
 			'resources' => Settings::define($container, 'resource', array_values($stores)),
 			'hasOwnClient' => $client->isReplaced(),
+			'clientMayChange' => $client->mayChange(),
 			'usesStore' => ApplicationServices::isUsed($container, LockStore::class, $ownUsers)
 				|| ApplicationServices::isUsed($container, LockFactory::class, $ownUsers),
 			'usesSemaphores' => ApplicationServices::isUsed($container, 'redislock.semaphore_store'),

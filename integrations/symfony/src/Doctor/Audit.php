@@ -47,7 +47,11 @@ final class Audit
 	/** @return list<Report> */
 	public function forFirstLock(): array
 	{
-		return self::collect([fn (): array => $this->ofClient(false), $this->config->ofDsnOptions(...)]);
+		// A tenant's client is meant to have other servers, or another prefix, than the settings.
+		$isTenants = $this->wiring->clientMayChange;
+		$applies = static fn (Report $report): bool => !$isTenants || $report->id === 'setting-ignored';
+		$ofClient = fn (): array => array_filter($this->ofClient(false), $applies);
+		return self::collect([$ofClient, $this->config->ofDsnOptions(...)]);
 	}
 
 	/** @return array<Report> for `bin/console redislock run`, which should use the same locks as the application */

@@ -249,6 +249,14 @@ final class TenantsTest extends TestCase
 		$this->assertSame(2, $calls);
 	}
 
+	public function testATenantsClientIsNotReportedAsAMistake(): void
+	{
+		$this->start('handler');
+		$lock = $this->tenancy->as('a', fn () => $this->app->get('lock.factory')->createLock('lock'));
+		$this->assertTrue($this->tenancy->as('a', $lock->acquire(...)));
+		$this->assertNull($this->app->get('logger')->first('ignores redislock'));
+	}
+
 	/** @return Kernel another process, which sends the messages */
 	private function start(string $chooser, string $store = 'redislock'): Kernel
 	{

@@ -144,7 +144,7 @@ final class NoServerTest extends TestCase
 
 		// This application also asks for the bundle's own store, so the rest is about one that does not.
 		$resources = new Settings([Redis::shared()->dsn]);
-		$wiring = new Wiring($resources, false, false, false, true, [], false, false, ['servers', 'prefix']);
+		$wiring = new Wiring($resources, false, false, false, false, true, [], false, false, ['servers', 'prefix']);
 		$check = new ServerCheck(new Settings([]), $wiring, static fn (): Client => new Client());
 		$check->onWorkerStart();
 		$this->assertSame([], $check->findings());

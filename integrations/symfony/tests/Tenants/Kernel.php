@@ -80,7 +80,7 @@ final class Kernel extends BaseKernel
 		]);
 		$database = ['driver' => 'pdo_sqlite', 'path' => '%kernel.project_dir%/main.db'];
 		$container->extension('doctrine', ['dbal' => $database]);
-		$container->extension('redislock', ['session' => ['enabled' => true]]);
+		$container->extension('redislock', ['prefix' => 'shared:', 'session' => ['enabled' => true]]);
 		$services = $container->services();
 		$services->set('logger', Log::class);
 		$services->set('sessions', NullSessionHandler::class);
