@@ -16,6 +16,9 @@ final class InputFile
 	/** @throws UsageError */
 	public static function read(string $option, string $file): self
 	{
+		if ($file === '') {
+			throw new UsageError("$option: the name of the file is empty");
+		}
 		$problem = null;
 		// Catch the notice, because PHP returns "" for a folder, and only the notice gives the cause.
 		set_error_handler(function (int $level, string $text) use (&$problem): bool {
