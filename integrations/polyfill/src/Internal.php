@@ -7,7 +7,8 @@ namespace RedisLock;
 use RedisLock\Polyfill\Place;
 
 /**
- * The part of the extension's class that the Composer packages use. The rest serves the CLI, which needs the extension.
+ * The methods of the extension's RedisLock\Internal that the Composer packages use. The other methods are left out,
+ * because only the CLI calls them, and it needs the extension anyway.
  *
  * @internal
  */
@@ -46,7 +47,8 @@ final class Internal
 		if (!$lock instanceof \RedisLock && !$lock instanceof Semaphore) {
 			return false;
 		}
-		// Enter the lock's scope, because its class must have no public method that the extension's lacks.
+		// Bind a closure to the lock to reach its private methods. The polyfill's class must have no public method that
+		// the extension's class lacks.
 		(function () use ($minHold): void {
 			$this->setMinHold($minHold);
 			$this->abandon();

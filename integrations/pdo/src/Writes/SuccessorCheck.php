@@ -42,7 +42,10 @@ final class SuccessorCheck
 		$this->sessions = new ArrayObject();
 	}
 
-	/** Returns the check for another lock of the same list. The two share their sessions, because a server has few. */
+	/**
+	 * Returns the check for another lock of the same list. Both checks share their database sessions, because a server
+	 * only allows a limited number.
+	 */
 	public function withClaim(Claim $claim): self
 	{
 		$check = clone $this;
@@ -50,7 +53,7 @@ final class SuccessorCheck
 		return $check;
 	}
 
-	/** @param bool $mayConnect whether to open a session where the job has no idle one that has claimed */
+	/** @param bool $mayConnect whether to open our own session if the job has no idle session with a committed claim */
 	public function findsSuccessor(bool $mayConnect): bool
 	{
 		if ($this->claim->refusal !== null) {
@@ -73,7 +76,7 @@ final class SuccessorCheck
 			}
 			$largest = $raw === null ? null : $this->largest($raw->pdo(), $raw->table);
 		} catch (PDOException) {
-			// The session is lost, or has an unread result.
+			// Treat the answer as unknown, because the job's session is lost or has an unread result.
 			$largest = null;
 		}
 		if (!$mayConnect) {
@@ -91,15 +94,18 @@ final class SuccessorCheck
 			}
 			return $this->sessions[$name] === false ? 0 : $this->largestWithoutWaiting(...$this->sessions[$name]);
 		} catch (Exception) {
-			// Each framework has its own exceptions for a connection that it cannot open.
+			// Catch every exception, because each framework has its own classes for a connection that it cannot open.
 			return 0;
 		}
 	}
 
-	/** The job itself may have locked the table, and the server cannot see that deadlock. */
+	/**
+	 * Reads the largest token with a short lock timeout. The job itself may have locked the table through its own
+	 * session, and the server cannot detect that deadlock.
+	 */
 	private function largestWithoutWaiting(PDO $pdo, string $table): int
 	{
-		// A test suite may give every caller the same session.
+		// Give up if this session is in a transaction, because a test suite may have given us the job's own session.
 		if ($pdo->inTransaction()) {
 			return 0;
 		}
