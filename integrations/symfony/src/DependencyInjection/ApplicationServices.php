@@ -9,7 +9,7 @@ use Symfony\Component\DependencyInjection\ContainerBuilder;
 use Symfony\Component\DependencyInjection\Definition;
 
 /**
- * Finds the application's own services in the container, and which services they use. Call it after autowiring.
+ * Inspects the application's own services in the container. Use it after autowiring.
  *
  * @internal
  */

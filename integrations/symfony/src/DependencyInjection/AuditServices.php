@@ -24,8 +24,8 @@ use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Event\WorkerStartedEvent;
 
 /**
- * Registers the checks of the configuration that happen at run time, along with the client and the logger that start
- * and report them.
+ * Registers the services that check the configuration at run time. The checks report to a lazy logger. They start with
+ * the first lock, so the bundle's other services get their client from here.
  *
  * @internal
  */
