@@ -47,8 +47,9 @@ final class Audit
 	/** @return list<Report> */
 	public function forFirstLock(): array
 	{
-		// A tenant's client is meant to have other servers, or another prefix, than the settings.
-		$isTenants = $this->wiring->clientMayChange;
+		// A tenant's client is meant to have other servers, or another prefix, than the settings. Still report it to a
+		// test that has asked for the fake.
+		$isTenants = $this->wiring->clientMayChange && $this->settings->dsn() !== 'in-memory';
 		$applies = static fn (Report $report): bool => !$isTenants || $report->id === 'setting-ignored';
 		$ofClient = fn (): array => array_filter($this->ofClient(false), $applies);
 		return self::collect([$ofClient, $this->config->ofDsnOptions(...)]);
