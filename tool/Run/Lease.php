@@ -166,8 +166,8 @@ final class Lease
 	private function releaseOnce(float $minHold): bool
 	{
 		$valid = $this->lock->isHeld();
-		// Subtract the time before the latest acquisition, because the extension counts the minimum hold time from
-		// there.
+		// Subtract the time between the first acquisition and the latest one. Our minimum hold time counts from the
+		// first, but the extension counts from the latest.
 		$minHold -= $this->acquiredAgainAfter;
 		try {
 			return $minHold > 0 ? $this->lock->release(minHold: $minHold) : $this->lock->release();

@@ -17,9 +17,10 @@ use RedisLock\RedisLockError;
 use SensitiveParameterValue;
 
 /**
- * Decides whether work may continue after the loss of its lock, and acquires the lock again. The work only stops for a
- * rival, which is somebody who has held the lock since the loss, or has released it by force. Redis knows of both kinds
- * of rival, because it keeps the last fencing token. While Redis cannot tell, this class asks the fence table instead.
+ * Decides whether work may continue after the loss of its lock, and acquires the lock again. The work stops for a
+ * rival, which is somebody who has held the lock since the loss, or has released it by force. It also stops if Redis
+ * fails and no fence protects its writes, or if it needs the lock and cannot get it back. Redis knows of both kinds of
+ * rival, because it keeps the last fencing token. While Redis cannot tell, this class asks the fence table instead.
  *
  * The work must keep its first fencing token. With the new one, it could overwrite a holder that Redis has forgotten.
  *
@@ -271,7 +272,8 @@ final class Reacquisition
 	 */
 	private function afterFailedAcquire(FailureException|LostException $failure): void
 	{
-		// Skip work without fenced writes, because such work stops after this failure anyway.
+		// Return if the command was never sent, or if there is no fence table. Without a table, the work stops after
+		// this failure anyway, unless another lock fences it.
 		if ($this->table === null || $failure instanceof ConnectionException) {
 			return;
 		}

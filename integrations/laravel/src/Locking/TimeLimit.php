@@ -50,8 +50,8 @@ final class TimeLimit
 	}
 
 	/**
-	 * Returns a copy that is marked as open. An open limit can only make a lock last longer, because it does not end
-	 * the renewal.
+	 * Returns a copy for a job that may run without a limit. Its lock is renewed at least as long as before, and at
+	 * least for the "forever" setting.
 	 */
 	public function asOpen(): self
 	{
@@ -67,7 +67,9 @@ final class TimeLimit
 		return max($this->timeout + $lease, $this->redelivery);
 	}
 
-	/** For how many seconds a job may wait for a list of locks. The other half of its timeout is left for its work. */
+	/**
+	 * Returns how many seconds a job may wait for a list of locks: half its timeout, which leaves half for the work.
+	 */
 	public function longestWait(): float
 	{
 		// If there is no timeout, or we cannot see it, go by the worker's default of a minute.

@@ -59,7 +59,10 @@ final class UnfinishedWork
 		report($problem);
 	}
 
-	/** Stops a job whose callback has just called release() or fail(). Its next steps would build on that work. */
+	/**
+	 * Stops a job whose callback has just called release() or fail(). The job's next steps would otherwise rely on work
+	 * that the callback has not finished.
+	 */
 	public static function gaveUp(Connection $db, string $id): void
 	{
 		self::afterCommits($db, static fn () => throw UnfinishedException::ofAbandoned($id));

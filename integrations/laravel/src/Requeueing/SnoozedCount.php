@@ -138,7 +138,8 @@ final class SnoozedCount
 
 	/**
 	 * @param array<string, array{string, string}> $lists by key: the tag, and the key of the delayed jobs
-	 * @return list<array{string, int}> tags and parts of their counts
+	 * @return list<array{string, int}> pairs of a tag and a number. A tag may recur, and its count is the sum of its
+	 *        numbers
 	 */
 	private static function inLists(Connection $redis, array $lists): array
 	{

@@ -50,8 +50,9 @@ final class AuthenticatedUser
 			throw new AuthenticationException(guards: [$guard]);
 		}
 		self::unsetRelations($user);
-		// Hide the relations with a single model from the merge, which could replace a chosen team with the user's
-		// default team. Let the merge see the pivot, which cannot always be read by its key.
+		// Keep to-one relations out of the merge, and reload them by key below. The merge could replace a team that
+		// middleware has chosen with the user's default team. Let the merge see the pivot, which cannot always be read
+		// by its key.
 		$chosen = array_filter($user->getRelations(), static fn (mixed $loaded): bool => $loaded instanceof Model);
 		unset($chosen['pivot']);
 		$user->setRelations(array_diff_key($user->getRelations(), $chosen));

@@ -77,8 +77,9 @@ final class FenceReader
 	}
 
 	/**
-	 * Returns the rejection that lies behind a database error, or else the error itself. It reads the table, because
-	 * the server's error names neither the row nor its fencing token, and above READ COMMITTED only reports a conflict.
+	 * Returns the rejection that lies behind a database error, or else the error itself. This method reads the fence
+	 * table, because the error names neither the row nor its fencing token. At isolation levels above READ COMMITTED,
+	 * the error only reports a conflict.
 	 *
 	 * @param array<Claim> $claims
 	 * @param array<Claim> $stored the claims whose fencing tokens should be in the table

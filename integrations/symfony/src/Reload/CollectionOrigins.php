@@ -17,11 +17,12 @@ use WeakMap;
  *
  * A collection does not know how it was filled, and no event reports that. A postLoad listener would cost time for each
  * entity, and miss a fetch join that loads no new entity. But a hydrator listens to onClear while it works, and removes
- * its listener at the end. So it calls this event manager once for each query, while it still knows its collections.
+ * its listener at the end. So the hydrator calls removeEventListener() once for each query, while it still knows the
+ * collections that it has filled.
  *
- * It copies the DQL and parameters of each fetch join. Measured with callgrind on SQLite, this class adds 0.2% to the
- * instructions of a find(), and 1.7% to those of a fetch join with six entities. The reload only repeats such a query
- * if a collection would gain a member or has a changed one, and at most once for each collection field.
+ * This class copies the DQL and parameters of each fetch join. Measured with callgrind on SQLite, this class adds 0.2%
+ * to the instructions of a find(), and 1.7% to those of a fetch join with six entities. The reload only repeats such a
+ * query if a collection would gain a member or has a changed one, and at most once for each collection field.
  *
  * @internal
  */
