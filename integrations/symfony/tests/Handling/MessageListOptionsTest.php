@@ -26,6 +26,7 @@ use RedisLock\Symfony\Tests\Fence\App\KeptList;
 use RuntimeException;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
+use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageRetriedEvent;
 use Symfony\Component\Messenger\Stamp\ConsumedByWorkerStamp;
 use Symfony\Component\Messenger\Stamp\DispatchAfterCurrentBusStamp;
@@ -125,6 +126,20 @@ final class MessageListOptionsTest extends FenceTestCase
 		$this->app->consume();
 		$this->assertSame([['batch', 'batch', 'list'], [], 0], [$seen, $this->held(), $this->queued()]);
 		$this->assertNull($this->app->service('logger')->first('was requeued'));
+	}
+
+	public function testAFailingBatchKeepsWhatAnEarlierOneLeftForItsListener(): void
+	{
+		$this->start();
+		$flush = fn () => $this->app->entities->flush();
+		$this->app->service('event_dispatcher')->addListener(WorkerMessageHandledEvent::class, $flush, 1000);
+		$counting = new Work(fn () => $this->app->entities->find(Counter::class, 1)->n++);
+		$this->app->queue(new BatchedList($counting, ['a']));
+		$failing = new Work(static fn () => throw new RuntimeException('broken'));
+		$this->app->queue(new OtherBatchWork($failing), Shop::stamp('b'));
+		$this->app->queue(new ListWork());
+		$this->assertContains('handled', $this->app->consume());
+		$this->assertSame([[1, 0], []], [$this->app->counters(), $this->held()]);
 	}
 
 	public function testABatchReleasesTheFirstLockLast(): void
