@@ -13,7 +13,8 @@ use RedisLock\Tool\Support\Text;
  * The lock that the `run` command holds. The extension's thread renews it.
  *
  * After Redis has lost the lock, this class looks for another holder. An older copy of our own lock, from a replica or
- * a snapshot, does not count as one. The job is also terminated if we cannot tell:
+ * a snapshot, does not count as another holder. The job is terminated if there is another holder, and also in these two
+ * cases, in which we cannot tell:
  * - Redis has no record of the lock, and has evicted keys since it started, or does not answer INFO.
  * - The job's fencing token is ahead of Redis's clock, as after raise-fence. Tokens follow that clock, so another
  *   holder would have left no trace.
@@ -28,7 +29,7 @@ final class Lease
 	/** The seconds between the first acquisition of the lock and the latest one. */
 	private float $acquiredAgainAfter = 0.0;
 
-	/** When the lease ends. Unlike the lock object, this remembers that time after a loss. */
+	/** When the TTL ends. The lock object forgets that time after a loss, so it is kept here. */
 	private float $endsAt = 0.0;
 
 	/**
@@ -242,7 +243,7 @@ final class Lease
 			return $rival;
 		}
 		// Give up if the token has only grown by one. A token that follows the server's clock jumps much further. If
-		// ours is ahead of that clock, a rival's token may have been smaller than ours.
+		// our token is ahead of that clock, a rival's token may have been smaller than ours.
 		if ($fence <= $previous + 1) {
 			$this->lock->release(confirm: false);
 			return "its fencing token is ahead of the server's clock, so a rival would have left no trace";

@@ -73,8 +73,8 @@ final class ServerCheck
 	}
 
 	/**
-	 * Whether the application uses the Client service. One without redislock.dsn may have its DSNs in framework.lock,
-	 * or take no lock at all.
+	 * Whether the application uses the Client service. An application without redislock.dsn may have its DSNs in
+	 * framework.lock, or take no lock at all.
 	 */
 	private function usesClient(): bool
 	{
@@ -85,9 +85,9 @@ final class ServerCheck
 
 	/**
 	 * Returns a substitute client that takes the same settings from php.ini as the Client service. For the bundle's own
-	 * service, this reads redislock.dsn, and the container then caches the value of its environment variable. It
-	 * resolves no other argument, and never builds the real service, because both may depend on the first message's
-	 * tenant.
+	 * service, this reads redislock.dsn, and the container then caches the value of its environment variable. This
+	 * method resolves no other argument, and never builds the real service, because the other arguments and the service
+	 * may depend on the first message's tenant.
 	 */
 	private function standIn(): object
 	{

@@ -104,8 +104,8 @@ final class Admission
 	}
 
 	/**
-	 * Keeps a Doctrine row from waiting for the lock of its own earlier delivery. The message would run a second time
-	 * after that wait.
+	 * Keeps a message from doctrine:// from waiting for a lock that its own earlier delivery holds. The message would
+	 * run a second time after that wait.
 	 *
 	 * @return Envelope|null null: the message may wait
 	 */

@@ -93,8 +93,8 @@ final class Delivery
 	}
 
 	/**
-	 * Runs the rest of the bus, fenced if a batch is waiting. Even a flush or a message without a lock can set off a
-	 * batch of fenced messages.
+	 * Runs the rest of the bus, and fences its writes if a batch of fenced messages is waiting. Even a flush or a
+	 * message without a lock can make the batch handler process that batch.
 	 */
 	public function passOn(Dispatch $dispatch, Envelope $envelope, StackInterface $stack): Envelope
 	{
@@ -159,7 +159,7 @@ final class Delivery
 		}
 		$work = Work::ofMessage($envelope);
 		// Allow no turn in the first attempt of a scheduled run. The holder may be another server that does the same
-		// run, and only the later attempts check for that after their wait.
+		// run, and only the later attempts check after their wait whether the run is already done.
 		$mayTakeTurn = count($required->names) > 1 && $work->isInWorker()
 			&& ($isWaitingRun || !$this->admission->isScheduledRun($envelope));
 		$acquire = fn (): bool => $this->locker->acquire($dispatch, $required, $work, $wait, $mayTakeTurn);

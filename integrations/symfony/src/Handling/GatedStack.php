@@ -12,10 +12,11 @@ use Symfony\Component\Messenger\Middleware\StackInterface;
 use Symfony\Component\Messenger\Middleware\StackMiddleware;
 
 /**
- * The rest of a bus, with a gate before each step that follows the sending. Only the gate moves the stack on.
+ * The rest of a bus, with a gate before each step that follows send_message. The stack only advances to such a step
+ * once the message has passed the gate.
  *
- * Messenger's own stack moves on with each next(). So a middleware that retries without cloning that stack would resume
- * behind a LockGate that has refused the message.
+ * Messenger's own stack advances with each call of next(). So a middleware that retries without cloning that stack
+ * would resume behind a LockGate that has refused the message.
  *
  * @internal
  */
@@ -75,7 +76,8 @@ final class GatedStack implements StackInterface, MiddlewareInterface
 		if ($next instanceof StackMiddleware) {
 			return false;
 		}
-		// If the bus wraps or replaces both of Messenger's classes, its last step calls the handlers.
+		// Gate the last step too if the bus may lack a LockGate. A bus may wrap or replace both SendMessageMiddleware
+		// and HandleMessageMiddleware, but its last step still calls the handlers.
 		return $this->isUnsent || $next instanceof LockGate || $next instanceof HandleMessageMiddleware
 			|| ($this->mayLackGate && !$next instanceof SendMessageMiddleware && $this->isAtEnd());
 	}

@@ -73,11 +73,13 @@ final class HandlerGuard
 		if ($lost && $this->connections->rollBackTo($levels)) {
 			throw self::asLoss($held, $problem);
 		}
-		// A message that waits in a batch fails when its handler acknowledges it.
+		// Do not throw for a message that waits in a batch, because that message fails when its handler acknowledges
+		// it.
 		if ($stopped && !Work::waitsInBatch($handled[0] ?? null)) {
 			throw self::asLoss($held, $problem);
 		}
-		// A loss that shows only after the handler has finished must not make it run again.
+		// Return the result even if a loss was found after the handler finished, or a retry would run the handler
+		// again.
 		return $handled !== null ? $handled[0] : throw $problem ?? self::asLoss($held, null);
 	}
 

@@ -110,7 +110,10 @@ final class Locker
 		return true;
 	}
 
-	/** Call it if the lock was not acquired. */
+	/**
+	 * Warns if the work has waited for a lock that an enclosing handler or callback holds. Call this method if the lock
+	 * was not acquired.
+	 */
 	public function reportWaitForOwnLock(Dispatch $dispatch, Requirement $required, Work $work): void
 	{
 		if ($required->wait > 0.0 && $dispatch->isRunningUnder($dispatch->busyLock())) {

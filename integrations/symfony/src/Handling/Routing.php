@@ -21,8 +21,8 @@ use Throwable;
 final class Routing
 {
 	/**
-	 * Since Messenger 8.2, send_message forwards a message that has one of these stamps from the scheduler or an
-	 * outbox.
+	 * Since Messenger 8.2, send_message forwards a message that has one of these stamps, which the scheduler or an
+	 * outbox adds.
 	 */
 	private const FORWARDING_STAMPS = [
 		'Symfony\Component\Messenger\Stamp\RedispatchStamp' => true,

@@ -28,8 +28,8 @@ final class Caches
 	}
 
 	/**
-	 * Runs the callback without letting it store anything in the result cache. That cache cannot be cleared afterwards
-	 * instead, because its pool may hold the application's other items.
+	 * Runs the callback without letting it store anything in the result cache. Clearing that cache afterwards is not an
+	 * option, because its pool may hold the application's other items.
 	 */
 	public function withoutStoringResults(callable $callback): void
 	{

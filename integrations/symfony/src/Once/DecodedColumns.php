@@ -20,8 +20,9 @@ use RedisLock\Symfony\Reload\Unflushed;
  * Unlike ConvertedValues, it cannot replace the original data permanently. A listener that encodes the column in
  * preFlush relies on the original data, and a listener that fills in a missing value relies on the write.
  *
- * The flush of once() still saves what a listener has changed in an entity that the callback loads. It keeps a newer
- * value of a decoded column, unless the work changes that entity, or the column is encoded in preFlush.
+ * The flush of once() still saves what a listener has changed in an entity that the callback loads. That flush
+ * preserves a newer value of a decoded column, unless the work changes the entity, or the column is encoded in
+ * preFlush.
  *
  * @internal
  */

@@ -19,11 +19,12 @@ use Symfony\Component\Lock\LockInterface;
  * is taken. A retry that finds the mark gives its stamp a key with a random suffix, which neither the killed attempt
  * nor a later one can hold. That message therefore does not count as a duplicate of others with the original key.
  *
- * A dispatch after once() gets no mark, because it also runs if the callback was skipped. A mark that it found could
- * belong to a living process, and overlapping deliveries would each queue a copy.
+ * A dispatch after once() gets no mark, because it also runs if the callback was skipped. A mark that such a dispatch
+ * found could belong to a living process, and overlapping deliveries would each queue a copy.
  *
  * The killed attempt's stamp keeps discarding other messages until its TTL ends. So does the stamp of a message that
- * dropIfHeld has discarded. A shorter TTL ends this sooner, but lets duplicates in while a message waits in its queue.
+ * dropIfHeld has discarded. A shorter TTL ends the discarding sooner, but lets duplicates in while a message waits in
+ * its queue.
  *
  * @internal
  */
@@ -58,8 +59,8 @@ final class Mark
 
 	/**
 	 * Acquires the mark, and counts one more user, even if a killed attempt holds the mark. The mark uses the store of
-	 * the deduplication lock, and moves if a later user passes another factory. It also uses that lock's TTL, because a
-	 * quorum might refuse a longer one.
+	 * the deduplication lock, and moves if a later user passes another factory. The mark also uses the deduplication
+	 * lock's TTL, because a quorum might refuse a longer one.
 	 */
 	public function set(LockFactory $locks, ?float $ttl): void
 	{

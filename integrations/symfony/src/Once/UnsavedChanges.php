@@ -17,7 +17,7 @@ use Throwable;
  * would not help, because its retry repeats the work outside once(), and skips the callback.
  *
  * Doctrine clears its managers in a listener with the priority 0. The application's listeners may still flush before
- * that, so this class looks for changes ahead of them, and only logs afterwards.
+ * that listener runs. So this class looks for changes before all those listeners, and only logs after them.
  *
  * This class cannot detect an unflushed change in an entity with a postLoad listener.
  *

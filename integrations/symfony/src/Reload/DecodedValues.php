@@ -46,8 +46,8 @@ final class DecodedValues
 				}
 			}
 		} catch (Throwable) {
-			// Count each difference as a change if a listener fails on the copy, as one that needs a managed entity
-			// does.
+			// Count each difference as a change if a listener fails on the copy, for example because the listener needs
+			// a managed entity.
 		}
 		return $loaded;
 	}
@@ -69,7 +69,7 @@ final class DecodedValues
 		// Add the ID, because a flush leaves a generated ID out of the original data.
 		$data = $original + $class->getIdentifierValues($entity);
 		foreach (array_intersect_key($data, $class->fieldMappings + $class->associationMappings) as $field => $value) {
-			// Copy an object that the entity shares, because the listener may change that object in place.
+			// Clone an object value, because the entity shares that object, and the listener may change it in place.
 			$isShared = is_object($value) && isset($class->fieldMappings[$field]) && !$value instanceof UnitEnum;
 			$class->setFieldValue($copy, $field, $isShared ? clone $value : $value);
 		}

@@ -18,9 +18,9 @@ use UnitEnum;
  * An entity that the work does not name must not fail that flush, because the flush may record a payment.
  *
  * A conflict that is certain throws before the handler, because a later refusal could follow a payment. An entity that
- * only has a newer version is not refused that early, because the work may still call refresh(). It is not left
- * outdated either, because a check of its old values could cause a second payment. If an assignment cannot be detected,
- * Subject decides whether the work concerns the entity.
+ * only has a newer version is not refused that early, because the work may still call refresh(). The entity still
+ * receives the newer values, because a check of its old values could cause a second payment. If an assignment cannot be
+ * detected, Subject decides whether the work concerns the entity.
  *
  * A version that the application's own SQL has raised counts as newer too. Neither the fence table nor a statement's
  * text tells who has written a row, and a rival may have written the row as well.
@@ -101,7 +101,8 @@ final class NewerVersion
 
 	private function leavesTrace(mixed $value, string $field): bool
 	{
-		// Doctrine reads an enum case as its string, and an assignment leaves that very string in place.
+		// Treat associations and enums as undetectable. Doctrine reads an enum case as its string, and assigning the
+		// same case leaves that very string in place.
 		if ($this->class->hasAssociation($field) || isset(((array) $this->class->fieldMappings[$field])['enumType'])) {
 			return false;
 		}
@@ -109,7 +110,8 @@ final class NewerVersion
 			// Doctrine itself treats any other new object as a change, such as an equal date.
 			return is_object($value) && !$value instanceof UnitEnum;
 		}
-		// A typed property may convert a decimal to a number.
+		// Accept a numeric string only if the property keeps it as a string, because a typed property may convert a
+		// decimal to a number.
 		return self::referencesTo($value) !== null
 			&& (!is_numeric($value) || is_string($this->class->getFieldValue($this->entity, $field)));
 	}

@@ -28,10 +28,10 @@ use WeakReference;
  * - The same if the entity refers to one that the lock names, as an invoice does under "customer:7" through an
  *   association or a $customerId.
  *
- * A read-only entity is always reloaded, and never refused. Nor is the end of a handler, or of a callback with flush:
- * false, that has committed SQL and left nothing unflushed, because a retry would repeat that SQL. A conflict stays
- * hidden there, and in later work that neither names the entity nor adds a reference to it. The flush of run() is
- * refused even after committed SQL.
+ * A read-only entity is always reloaded, and never refused. A handler, or a callback with flush: false, is not refused
+ * at its end if it has committed SQL and left nothing unflushed, because a retry would repeat that SQL. A conflict
+ * stays hidden in such work, and in later work that neither names the entity nor adds a reference to it. The flush of
+ * run() is refused even after committed SQL.
  *
  * @internal
  */
@@ -76,7 +76,10 @@ final class OutdatedEntities
 		return $listener;
 	}
 
-	/** Call it for each lock, because an entity may have been outdated since an earlier one. */
+	/**
+	 * Tells each entity with a newer version about the work. Call this method for each lock, because an entity may have
+	 * been outdated since an earlier lock.
+	 */
 	public static function noteWork(EntityManagerInterface $manager, Subject $subject): void
 	{
 		$listener = self::existing($manager);

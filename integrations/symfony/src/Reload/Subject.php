@@ -19,7 +19,10 @@ use WeakMap;
  */
 final class Subject
 {
-	/** The callback of run() is two closures deep, and may have its own closures and lists. */
+	/**
+	 * How deep the search for values goes. The callback of run() is two closures deep, and may have its own closures
+	 * and lists.
+	 */
 	private const DEPTH = 6;
 
 	/** @var list<mixed>|null */
@@ -27,7 +30,10 @@ final class Subject
 
 	private readonly ?Claim $claim;
 
-	/** @var WeakMap<object, true> an answer outlives the reload, which may replace the value that it rests on */
+	/**
+	 * @var WeakMap<object, true> the entities that concerns() has accepted. They are remembered because the reload may
+	 *        replace the value that matched
+	 */
 	private WeakMap $concerned;
 
 	/** @var list<string> */
@@ -35,7 +41,7 @@ final class Subject
 
 	/**
 	 * @param list<string> $locks the names of the work's fenced locks. If the work has none, the name of the
-	 *        connection's innermost claim is used, such as that of a batch which the work sets off
+	 *        connection's innermost claim is used, such as the claim of a batch that the work triggers
 	 */
 	public function __construct(private readonly string $connection, private readonly object $message, array $locks)
 	{
@@ -44,7 +50,7 @@ final class Subject
 		$this->concerned = new WeakMap();
 	}
 
-	/** Whether the work names this entity, or its lock names one that this entity refers to. */
+	/** Whether the work names this entity, or the work's lock names another entity that this entity refers to. */
 	public function concerns(EntityManagerInterface $manager, object $entity): bool
 	{
 		if (isset($this->concerned[$entity]) || $this->names($manager, $entity) || $this->owns($manager, $entity)) {
@@ -73,7 +79,10 @@ final class Subject
 		return in_array($entity, $this->values, true);
 	}
 
-	/** Only the lock's name counts here, because any number in a message may equal the ID of some customer. */
+	/**
+	 * Whether the lock names another entity that this entity refers to. The message's values do not count here, because
+	 * any number in a message may equal the ID of some customer.
+	 */
 	private function owns(EntityManagerInterface $manager, object $entity): bool
 	{
 		$class = $manager->getClassMetadata($entity::class);
@@ -86,7 +95,7 @@ final class Subject
 				}
 			}
 		}
-		// A plain property such as $customerId refers to what "customer:7" names.
+		// Check plain properties too, because a $customerId of 7 refers to the entity that "customer:7" names.
 		foreach ($class->getFieldNames() as $field) {
 			$value = $class->getFieldValue($entity, $field);
 			$isId = is_int($value) || (is_string($value) && $value !== '') || $value instanceof Stringable;
@@ -99,7 +108,10 @@ final class Subject
 		return false;
 	}
 
-	/** The ID in "invoice:7" is not that of customer 7, but the one in "billing:7" may be. */
+	/**
+	 * Whether this ID in a lock's name may mean the target. "invoice:7" does not mean customer 7 if Invoice is another
+	 * entity class, but "billing:7" may.
+	 */
 	private function meansTarget(EntityManagerInterface $manager, mixed $id, string $field, object $target): bool
 	{
 		$classes = array_column($manager->getMetadataFactory()->getLoadedMetadata(), 'name');
@@ -133,7 +145,7 @@ final class Subject
 		$class = $manager->getClassMetadata($entity::class);
 		$keys = $unit->isScheduledForInsert($entity) ? [] : [$unit->getEntityIdentifier($entity)];
 		$constraints = $class->table['uniqueConstraints'] ?? [];
-		// A proxy that is not loaded yet has no data.
+		// Skip the unique fields of a proxy that is not loaded yet, because it has no data.
 		foreach ($unit->getOriginalEntityData($entity) === [] ? [] : $class->fieldMappings as $field => $mapping) {
 			$mapping = (array) $mapping;
 			$isUnique = !empty($mapping['unique'])

@@ -17,7 +17,7 @@ use Doctrine\Persistence\ConnectionRegistry;
  */
 final class DoctrineQueue
 {
-	/** How many rows are tried, because other workers may wake or receive the first ones meanwhile. */
+	/** How many rows wakeOne() tries. Other workers may wake or receive the first rows meanwhile. */
 	private const CANDIDATES = 3;
 
 	private const IS_SNOOZED = 'delivered_at IS NULL AND available_at > :due AND headers LIKE :pattern';

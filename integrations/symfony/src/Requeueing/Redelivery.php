@@ -20,15 +20,16 @@ use Throwable;
  * holder may be dead, or may be another queue's message with the same ID.
  *
  * A second delivery that is left to the first does not count towards the setting "limit". A doctrine:// message then
- * stays in its table until the first worker acknowledges it, or until redeliver_timeout has passed again, which is the
- * delay in its RequeuedStamp.
+ * stays in its table until the first worker acknowledges it, or until redeliver_timeout has passed again. Its
+ * RequeuedStamp gives that timeout as the delay.
  *
  * Transports other than doctrine:// and redis:// get a copy. If that copy outlasts the timeout too, each worker that
  * receives it waits for the lock and runs it, but makes no further copy.
  *
- * A message with wait repeats without end if it is delivered again while it waits for another holder. The warning that
- * it "was delivered again" needs an ID that lasts between deliveries. Some versions of the SQS transport only give one
- * to a requeued message. For a message that is routed to several transports, only doctrine:// gives that warning.
+ * A message with the wait option repeats without end if it is delivered again while it waits for another holder. The
+ * warning that it "was delivered again" needs an ID that lasts between deliveries. Some versions of the SQS transport
+ * only give such an ID to a requeued message. For a message that is routed to several transports, only doctrine://
+ * gives that warning.
  *
  * On doctrine:// with --keepalive, a message can wait for an extra redeliver_timeout if its lock is held by a message
  * with the same class and ID from another table.
@@ -60,7 +61,8 @@ final class Redelivery
 			return time() - $holder->since >= 0.9 * $timeout - 1;
 		}
 		try {
-			// Two Redis streams give a message the same ID if it reaches both in the same millisecond.
+			// Trust the ID only if the message is routed to at most one transport. Two Redis streams give a message the
+			// same ID if it reaches both in the same millisecond.
 			return count([...$this->routing?->getSenders($envelope) ?? []]) <= 1;
 		} catch (Throwable) {
 			// Ignore an invalid route, because a worker can handle the message without one.
@@ -89,7 +91,8 @@ final class Redelivery
 			return null;
 		}
 		$envelope = $envelope->with(new RequeuedStamp($lock, 1000 * $timeout));
-		// A middleware may discard our result, so spend the worker's one acknowledgement now on an ID that no row has.
+		// Acknowledge an ID that no row has, because the worker acknowledges each message only once. Do it now, because
+		// a middleware may discard the envelope that we return.
 		$worker->ack($envelope->with(new DoctrineReceivedStamp('0')));
 		return $envelope;
 	}

@@ -44,7 +44,10 @@ final class Requeue
 	) {
 	}
 
-	/** Whether a worker has received the message from a transport that can also send. The Scheduler's cannot. */
+	/**
+	 * Whether a worker has received the message from a transport that can also send. The Scheduler's transport cannot
+	 * send.
+	 */
 	public function isPossible(Envelope $envelope): bool
 	{
 		return $envelope->last(ConsumedByWorkerStamp::class) !== null
@@ -84,7 +87,8 @@ final class Requeue
 		foreach ([ReceivedStamp::class, ConsumedByWorkerStamp::class, AckStamp::class, DelayStamp::class] as $class) {
 			$again = $again->withoutAll($class);
 		}
-		// Messenger 8.2 trusts and signs a message that has neither this stamp nor a ReceivedStamp.
+		// Mark the copy as untrusted, because Messenger 8.2 trusts and signs a message that has neither a TrustStamp
+		// nor a ReceivedStamp.
 		if (class_exists(TrustStamp::class) && !isset($again->all()[TrustStamp::class])) {
 			$again = $again->with(TrustStamp::untrusted());
 		}
@@ -120,8 +124,9 @@ final class Requeue
 			}
 			return $sender->send(Sqs::adapt($copy, $sender));
 		} catch (TransportException $failure) {
-			// Messenger retries after this exception even if no retry is left. If its own copy is refused too, the
-			// worker exits without an acknowledgement. The stamp takes back the attempt that Messenger will count.
+			// Throw a recoverable exception, which Messenger retries even if no retry is left. If the transport refuses
+			// Messenger's copy too, the worker exits without an acknowledgement. The RedeliveryStamp takes back the
+			// attempt that Messenger will count.
 			$retries = new RedeliveryStamp(RedeliveryStamp::getRetryCountFromEnvelope($original) - 1);
 			$recoverable = new RecoverableMessageHandlingException($failure->getMessage(), 0, $failure);
 			throw new HandlerFailedException($original->with($retries), [$recoverable]);
@@ -136,15 +141,17 @@ final class Requeue
 		$received = $envelope->all(ReceivedStamp::class);
 		$transport = (string) array_pop($received)?->getTransportName();
 		$origin = $envelope->last(SentToFailureTransportStamp::class)?->getOriginalReceiverName();
-		// Messenger marks a failed message as received from its origin, after the failure transport.
+		// Use the last ReceivedStamp unless the message comes from the failure transport. Messenger then adds a second
+		// ReceivedStamp, which names the original transport.
 		if ($origin !== $transport) {
 			return [$transport, $envelope];
 		}
-		// A failed message no longer names its queue, so it cannot return to a transport that has several queues.
+		// Return the message to the failure transport if its original transport has several queues, because a failed
+		// message no longer names its queue.
 		if ($received !== [] && !$this->hasOneQueue($origin)) {
 			return [end($received)->getTransportName(), $envelope];
 		}
-		// Remove that stamp, or the failure transport would not accept the message a second time.
+		// Remove the SentToFailureTransportStamp, or the failure transport would not accept the message a second time.
 		return [$origin, $envelope->withoutAll(SentToFailureTransportStamp::class)];
 	}
 

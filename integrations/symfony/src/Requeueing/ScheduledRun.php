@@ -44,7 +44,7 @@ final class ScheduledRun
 		return isset($envelope->all()[ScheduledStamp::class]);
 	}
 
-	/** Call it before the first attempt to acquire the lock. */
+	/** Reads the marker's fencing token. Call this method before the first attempt to acquire the lock. */
 	public static function begin(LockProvider $client, Requirement $required, Envelope $envelope): self
 	{
 		$schedule = $envelope->last(ScheduledStamp::class)?->messageContext->name;

@@ -28,8 +28,8 @@ use Throwable;
  * The second worker therefore stays idle until the message is finished.
  *
  * On redis://, other workers only leave a locked message alone if its lock is not named by a middleware, and while the
- * lock's Redis is up. With the polyfill, they do so for wait and ttl plus 10 seconds, and the worker that replaces a
- * killed one stays idle for that long.
+ * lock's Redis is up. With the polyfill, they leave the message alone for the sum of wait, ttl and 10 seconds. The
+ * worker that replaces a killed worker stays idle for that long.
  *
  * @internal
  */

@@ -23,8 +23,8 @@ use Throwable;
  * or command. So waking is outside the handler's transaction, fence and checkpoints, and a kill there repeats no
  * message.
  *
- * A middleware that ran before the lock was refused may hold a lock of its own, which the message's next worker would
- * find. Such a message is therefore pending until flush(), and no release wakes it before then.
+ * A middleware that ran before the message found its lock busy may still hold a lock of its own, which would block the
+ * message's next worker. Such a message is therefore pending until flush(), and no release wakes it before then.
  *
  * @internal
  */
@@ -48,7 +48,10 @@ final class Waker
 	/** @var list<array{string, string, mixed}> the lock, the transport and the ID of each pending message */
 	private array $pending = [];
 
-	/** @var array<array-key, array{LockProvider, float}> by lock: its client, and the Unix time from which it is free */
+	/**
+	 * @var array<array-key, array{LockProvider, float}> by lock: its client, and the Unix time from which the lock is
+	 *        free
+	 */
 	private array $released = [];
 
 	/** How often in a row a lock was free just after it was refused. */
@@ -142,7 +145,7 @@ final class Waker
 
 	private function afterRelease(LockProvider $client, string $lock, float $freeAt): void
 	{
-		// An application without a doctrine:// transport needs no call to Redis.
+		// Check the queues first, so that an application without a doctrine:// transport makes no call to Redis.
 		if ($this->queues() === [] || !self::flag($client, $lock)->isSet()) {
 			return;
 		}
@@ -176,7 +179,10 @@ final class Waker
 		}
 	}
 
-	/** Returns seconds. It adds a margin, because the transport rounds up, and clocks differ a little. */
+	/**
+	 * Returns the longest delay of a snoozed message, in seconds. It includes a margin, because the transport rounds
+	 * up, and clocks differ a little.
+	 */
 	private function longestDelay(): int
 	{
 		return (int) ceil($this->maxDelay) + 2;

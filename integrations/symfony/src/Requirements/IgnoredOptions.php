@@ -165,8 +165,9 @@ final class IgnoredOptions
 	}
 
 	/**
-	 * Finds PHP's variables in the name, such as $wallet, ${wallet} or $this->wallet. A dollar sign before anything but
-	 * an arrow or a member of the message is ordinary text.
+	 * Finds PHP's variables in the name, such as $wallet, ${wallet} or $this->wallet. A variable only counts if it has
+	 * an arrow and a member, or if it is named like a property or method of the message. Any other dollar sign is
+	 * ordinary text.
 	 *
 	 * @param class-string $class
 	 * @return iterable<Report>

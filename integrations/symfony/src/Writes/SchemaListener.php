@@ -39,10 +39,10 @@ final class SchemaListener
 		if ($event->getSchema()->hasTable(self::TABLE) || !$this->belongsTo($connection)) {
 			return;
 		}
-		// Exactly the columns of Schema::sql(), or Doctrine would alter the table.
+		// Use exactly the columns of Schema::sql(), or Doctrine would alter the table.
 		$number = $connection->getDatabasePlatform() instanceof SQLitePlatform ? Types::INTEGER : Types::BIGINT;
 		$columns = ['resource' => Types::BINARY, 'fence' => $number, 'checks' => $number];
-		// DBAL 4.5 deprecates changing a schema in place.
+		// Replace the schema where that is possible, because DBAL 4.5 deprecates changing a schema in place.
 		if (class_exists(SchemaEditor::class) && (new ReflectionObject($event))->hasMethod('setSchema')) {
 			$event->setSchema($event->getSchema()->edit()->addTable(self::table($columns))->create());
 		} else {
@@ -73,8 +73,8 @@ final class SchemaListener
 	}
 
 	/**
-	 * Whether the connection's schema should have the table. It should not if the application neither has it nor asks
-	 * for it.
+	 * Whether the connection's schema should have the table. It should if the application needs the table or the
+	 * database already has it, unless schema_filter hides the table.
 	 */
 	private function belongsTo(Connection $connection): bool
 	{
@@ -86,7 +86,7 @@ final class SchemaListener
 			return $this->databases->needsTable($connection)
 				|| $connection->createSchemaManager()->tablesExist([self::TABLE]);
 		} catch (ConnectionException) {
-			// The SQL for a new schema can be printed without a database.
+			// Tolerate an unreachable database, because Doctrine can print the SQL for a new schema without one.
 			return false;
 		}
 	}
