@@ -23,7 +23,8 @@ final class SnoozedSummary
 
 	/**
 	 * @param string $subject what was counted, and where
-	 * @param array<array-key, int> $counts by tag, because a queue does not know the names of the locks
+	 * @param array<array-key, int> $counts how many are snoozed for each lock's tag. A queue only knows the tags, and
+	 *        not the names of the locks
 	 * @param Closure(string): string $tag returns the tag for a lock's name
 	 * @param array<array-key, string> $problems for each queue that could not be counted, the reason
 	 */

@@ -19,7 +19,7 @@ use WeakReference;
  */
 final class Pause
 {
-	/** After a failure, the work runs this many times as long as the failure took, before we ask Redis again. */
+	/** The pause lasts this many times as long as the failed call took, up to LONGEST_SECONDS. */
 	private const FACTOR = 10;
 
 	private const LONGEST_SECONDS = 5.0;

@@ -66,7 +66,7 @@ final class Reacquisition
 	 * Create this object just after the lock was acquired.
 	 *
 	 * @param string $name the lock's name, as $client knows it
-	 * @param float $renewFor after so many seconds the work may hang, so it does not get the lock again
+	 * @param float $renewFor seconds after which the work is assumed to hang, and no longer gets the lock back
 	 * @param Closure(): mixed $report called whenever the lock has been acquired again
 	 */
 	public function __construct(
@@ -85,7 +85,7 @@ final class Reacquisition
 
 	/**
 	 * Lets the fence table decide while Redis cannot be asked. Call it for work whose writes are fenced. Work without
-	 * fenced writes stops in that case.
+	 * fenced writes stops if Redis cannot be asked.
 	 */
 	public function relyOn(SuccessorCheck $table): void
 	{
@@ -200,8 +200,8 @@ final class Reacquisition
 		if ($isOverdue) {
 			return true;
 		}
-		// Require holder details, because only they prove that the old holder is not another library, which would still
-		// be working.
+		// Release an outdated holder's key only if it has holder details. A key without details may belong to another
+		// library's holder, which may still be working.
 		if ($this->isOutdated($state) && isset($state['details'])) {
 			$this->client->release($this->name, (string) $state['token']);
 		}
@@ -231,8 +231,8 @@ final class Reacquisition
 	}
 
 	/**
-	 * Whether a lagging replica or an old snapshot has brought back a holder from before ours. A later one would have
-	 * used up a larger fencing token.
+	 * Whether a lagging replica or an old snapshot has brought back a holder from before ours. A holder from after ours
+	 * would have a larger fencing token.
 	 *
 	 * @param array<string, mixed> $state the result of inspect()
 	 */

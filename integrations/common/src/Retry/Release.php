@@ -9,8 +9,8 @@ use RedisLock\GuardedMutex;
 use RedisLock\Internal;
 
 /**
- * Releases a lock after its work. While Redis fails, only the first of the work's locks waits for it. Otherwise, each
- * lock would add its own wait, and the finished job could be killed or delivered again.
+ * Releases a lock after its work. While Redis fails, only the first of the work's releases waits for Redis. Otherwise,
+ * each release would add its own wait, and the finished job could be killed or delivered again.
  *
  * @internal
  */
@@ -19,10 +19,13 @@ final class Release
 	/** The longest pause, in seconds, between two releases of the same work. */
 	private const SERIES = 1.0;
 
-	/** When a release last gave up, or last skipped its wait. The record counts for nothing once SERIES has passed. */
+	/**
+	 * When noteFailure() last recorded a failure, or a release was last sent without waiting for its reply. This time
+	 * is ignored once SERIES seconds have passed.
+	 */
 	private static float $failedAt = -INF;
 
-	/** Whether Redis was silent then. */
+	/** Whether the last recorded failure was a timeout. */
 	private static bool $hangs = false;
 
 	/**
@@ -39,7 +42,7 @@ final class Release
 		bool $confirm = true,
 	): bool {
 		$release = static fn (): bool => $minHold > 0.0 ? $lock->release(minHold: $minHold) : $lock->release($confirm);
-		// A lock that was acquired after the failure belongs to other work, and shows that Redis has recovered.
+		// Ignore a failure from before this lock was acquired, because the acquisition shows that Redis has recovered.
 		$followsFailure = self::now() - self::$failedAt < min(self::SERIES, $heldFor);
 		try {
 			if (!$followsFailure && $retry !== null) {
@@ -63,7 +66,10 @@ final class Release
 		self::$hangs = $failure->timedOut;
 	}
 
-	/** Whether a release has just found Redis silent. An optional call after the work should then be left out. */
+	/**
+	 * Whether a release, or the acquisition of a list, has just timed out. The caller should then skip its optional
+	 * calls after the work.
+	 */
 	public static function findsRedisSilent(): bool
 	{
 		return self::$hangs && self::now() - self::$failedAt < self::SERIES;

@@ -16,8 +16,8 @@ use Stringable;
 final class Holder implements Stringable
 {
 	/**
-	 * @param bool $isFinished its work is done, and only a minimum hold keeps the lock
-	 * @param int $others how many more hold permits of the same lock
+	 * @param bool $isFinished the holder's work is done, and only a minimum hold keeps the lock
+	 * @param int $others how many other holders have a permit of the same lock
 	 */
 	private function __construct(
 		public readonly string $label,

@@ -59,8 +59,8 @@ final class RouteListeners
 			array_splice($router->middlewarePriority, $place, 0, $middleware);
 		}
 		// Refuse a changed order before any middleware runs in it. FencedRoute checks again, and then also sees nested
-		// groups and the controller's middleware. If we gathered those here, the route would ignore the middleware that
-		// later listeners add.
+		// groups and the controller's middleware. Gathering all middleware here would make the route ignore any
+		// middleware that later listeners add.
 		$listed = array_filter((array) $event->route->middleware(), is_string(...));
 		$aliases = $router->getMiddleware();
 		foreach ($listed as $name) {

@@ -26,7 +26,10 @@ final class TaskLease
 		return Settings::ifValid(static fn (): bool => Settings::seconds('task_lease') !== null) ?? true;
 	}
 
-	/** @return float|null the self-renewing lease; null: take the lock for its whole expiry */
+	/**
+	 * @return float|null the TTL in seconds of a task's renewed lock, or null if the lock is not renewed, and gets the
+	 *        task's whole expiry time as its TTL
+	 */
 	public static function seconds(): ?float
 	{
 		$seconds = Settings::seconds('task_lease');

@@ -33,7 +33,7 @@ final class ConfiguredPrefixes
 		$this->redis = (array) $config->get('database.redis');
 	}
 
-	/** @param string $lockPrefix the prefix of that Redis connection, followed by that of a cache store */
+	/** @param string $lockPrefix the Redis connection's prefix, followed by a cache store's prefix */
 	public function has(string $lockPrefix, string $connection): bool
 	{
 		return in_array($lockPrefix, $this->prefixes[$connection] ??= $this->on($connection), true);

@@ -75,7 +75,7 @@ final class Admission
 	}
 
 	/**
-	 * @param array<mixed> $payload that of the queued job
+	 * @param array<mixed> $payload the queued job's decoded payload
 	 * @return Contention|null null: going back to the queue uses a try
 	 */
 	public static function contentionOf(mixed $queued, Terms $terms, array $payload): ?Contention
@@ -142,7 +142,10 @@ final class Admission
 		return $this->redelivery?->settle(fn () => $this->requeue()->withBackoff($this->contention));
 	}
 
-	/** Laravel fails or deletes a job whose model is missing. One whose model may be stale is requeued if possible. */
+	/**
+	 * Settles a job whose models could not be reloaded. If a model is missing, Laravel fails or deletes the job. If a
+	 * model may be stale, the job is requeued if possible.
+	 */
 	public function settleWithoutReload(MissingModel|UnreachableOrigin $cause): void
 	{
 		$contention = $this->contentionOrDefault();
@@ -167,8 +170,8 @@ final class Admission
 	}
 
 	/**
-	 * Whether it matters for the job's models that the job has waited. It does not matter for a synchronous job, which
-	 * runs with a warning in any case if its models cannot be reloaded.
+	 * Whether the job may have restored models, whose reload needs to know $hasWaited. This is false for a synchronous
+	 * job. If its models cannot be reloaded, such a job runs with a warning whether or not it has waited.
 	 */
 	private function mayHaveQueuedModels(): bool
 	{

@@ -45,13 +45,13 @@ final class Delivery
 	 */
 	private const MAX_ROUNDS = 5;
 
-	/** In seconds. */
+	/** The number of seconds at which the wait of turnWait() stops growing. */
 	private const LONGEST_TURN = 60.0;
 
 	/** @var array<string, true> the jobs that this process has warned of */
 	private static array $warned = [];
 
-	/** The job's entry in its queue, if it knows one. It can also be a test's double. */
+	/** The job's entry in its queue, or a test's double of that entry. Null if the job does not know its entry. */
 	private readonly mixed $queued;
 
 	private readonly Work $work;
@@ -72,7 +72,7 @@ final class Delivery
 	public function run(Closure $next, Closure $minHold): mixed
 	{
 		$entry = JobLabel::queued($this->job);
-		// Decode the payload only here, because Laravel's job decodes it again for each question.
+		// Decode the payload once and pass it on, because each getter of Laravel's job would decode it again.
 		$payload = (array) $entry?->payload();
 		// Check the queue before taking the lock, so that an unsupported queue fails the first job, and not only a job
 		// that finds its lock busy.
@@ -97,7 +97,7 @@ final class Delivery
 			fn (): mixed => $this->runJob($run, $admission, $next, $minHold),
 			fn (string $busy) => $this->settleWithoutLock($run, $admission, $busy, $entry),
 			// Limit the rounds only for a job that can be snoozed. Any other job keeps trying until its wait ends,
-			// because it would then throw, be dropped, or never be woken.
+			// because a job that gave up would throw, be dropped, or never be woken.
 			$isQueuedList && $this->terms->snoozes() ? self::MAX_ROUNDS : PHP_INT_MAX,
 			$turnWait,
 		);
@@ -106,7 +106,7 @@ final class Delivery
 	/**
 	 * Returns how long a job that has come back from its queue waits for each lock of its list. Such a job keeps each
 	 * lock while it waits for the next, because the locks may never be free at the same moment. The wait grows with the
-	 * job's time in the queue, until it is longer than the jobs that keep taking the locks first.
+	 * job's time in the queue, until it outlasts the jobs that keep taking the locks first.
 	 *
 	 * @return float|null seconds for each lock, or null at the job's first delivery
 	 */
@@ -156,7 +156,7 @@ final class Delivery
 		return $obstacle;
 	}
 
-	/** @param array<mixed> $payload that of the entry */
+	/** @param array<mixed> $payload the entry's decoded payload */
 	private function prepare(?Job $entry, array $payload): LockedRun
 	{
 		$wakes = $this->terms->snoozes() && Contention::knows($this->queued);
@@ -167,7 +167,7 @@ final class Delivery
 		return new LockedRun($this->work, $this->terms, $this->caller, $limit, $label, $process);
 	}
 
-	/** @param array<mixed> $payload that of the entry */
+	/** @param array<mixed> $payload the entry's decoded payload */
 	private function timeLimit(?Job $entry, array $payload): TimeLimit
 	{
 		$worker = app(WorkerTimeout::class);

@@ -68,7 +68,7 @@ final class Acquisition
 	 * Releases the lock if it was acquired, and cleans up. Call it even if acquire() has failed.
 	 *
 	 * @param float $minHold as for GuardedMutex::release()
-	 * @param bool $hasStoppedWork the work has been told of this lock's loss
+	 * @param bool $hasStoppedWork whether a LostException was thrown into the work for this lock
 	 */
 	public function release(float $minHold, bool $hasStoppedWork): void
 	{

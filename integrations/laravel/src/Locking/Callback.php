@@ -81,8 +81,9 @@ final class Callback
 	{
 		try {
 			return $run->fence(function () use ($run, $terms): mixed {
-				// Check the fence table only if the writes are fenced by default. A callback that asks for fenced
-				// writes skips the check, because it is never retried, and the check would cost time in each request.
+				// Check for a missing fence table only if the writes are fenced by default. A callback that explicitly
+				// asks for fenced writes skips the check, because the callback is never retried, and the check would
+				// cost time in each request.
 				if ($terms->fencesByDefault()) {
 					$run->requireTable();
 				}

@@ -17,7 +17,10 @@ use RedisLock\Laravel\Running\RunningLock;
  */
 final class Confirmation
 {
-	/** In seconds. The TTL is short, because a job that hangs in a loop of writes must not keep its lock for long. */
+	/**
+	 * The TTL, in seconds, of the renewal that confirms the lock. It is short, because a job that hangs in a loop of
+	 * writes must not keep its lock for long.
+	 */
 	private const TTL = 1.0;
 
 	/**

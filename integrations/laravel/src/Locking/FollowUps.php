@@ -39,8 +39,8 @@ final class FollowUps
 
 	public static function add(SyncJob $job): void
 	{
-		// Mark the job as released, so that Laravel does not go on with its chain or batch. Keep its payload, because
-		// that has the owner of a unique job's lock.
+		// Mark the job as released, so that Laravel does not go on with its chain or batch. Give the copy the same
+		// payload, which names the owner of a unique job's lock.
 		$job->release();
 		self::$jobs[] = new SyncJob(app(), $job->getRawBody(), $job->getConnectionName(), $job->getQueue());
 	}

@@ -37,7 +37,7 @@ final class LockPlan
 
 	private readonly CacheStore $cache;
 
-	/** The store, if it only serves local development. */
+	/** The cache store if it only serves local development, and otherwise null. */
 	private readonly ArrayStore|FileStore|DatabaseStore|null $local;
 
 	private readonly bool $renews;
@@ -120,7 +120,8 @@ final class LockPlan
 				. "{$work}s that share this store (with the array store, {$work}s in the same process)",
 			'For full protection, use a cache store with the "redislock" driver.',
 		));
-		// A callback gets the ordinary lease, because Ctrl-C in a command would otherwise block the lock for a day.
+		// Use the "forever" TTL only for a job without a time limit. With that TTL, a callback in a command would leave
+		// its lock blocked for a day after Ctrl-C.
 		$isEndless = $this->limit->isOpen && $work === 'job';
 		$least = $isEndless ? Settings::forever() : (float) Settings::seconds('fenced.lease');
 		$lease = max($least, $this->limit->wholeRun());

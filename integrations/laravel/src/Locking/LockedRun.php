@@ -41,7 +41,9 @@ final class LockedRun
 	/** How many seconds to wait for each lock, from waitFor() or else from the settings. */
 	public readonly float $wait;
 
-	/** As for GuardedMutex::release(). The caller sets it once the work has succeeded. */
+	/**
+	 * The minimum hold time for GuardedMutex::release(), in seconds. The caller sets it once the work has succeeded.
+	 */
 	public float $minHold = 0.0;
 
 	/** @var list<Acquisition> the locks that are held, followed by the lock that is being acquired */
@@ -240,8 +242,8 @@ final class LockedRun
 				}
 				foreach ($this->terms->limit === null ? $locks : [] as $running) {
 					OldSnapshot::begin($running);
-					// Skip the other locks if the first has found no open transaction, because they would find
-					// none either.
+					// Stop if OldSnapshot has found no open transaction for this lock, because it would find none for
+					// the other locks either.
 					if ($running->oldScope === null) {
 						break;
 					}
@@ -276,9 +278,9 @@ final class LockedRun
 	}
 
 	/**
-	 * Logs that the work has lost a lock and could not be interrupted. Without a loss, nothing is logged, because a job
-	 * may run synchronously as well as in a worker without any harm. Call this outside fence(), which would reject a
-	 * log listener's write to the database.
+	 * Logs that the work has lost a lock and could not be interrupted. Without a loss, nothing is logged, because it
+	 * does no harm that a job sometimes runs synchronously, where no interruption is possible. Call this outside
+	 * fence(), which would reject a log listener's write to the database.
 	 */
 	private function reportMissedInterruption(): void
 	{

@@ -18,7 +18,8 @@ final class Terms
 	/**
 	 * @param non-empty-list<string> $names in the order of AllLocks::sorted()
 	 * @param array{int, int}|null $delays the first and the longest delay of a requeue, in seconds
-	 * @param list<string>|false|null $fenceWrites an empty list: the connections of the setting
+	 * @param list<string>|false|null $fenceWrites the connections to fence. An empty list means the configured
+	 *        connections, and false means none
 	 */
 	public function __construct(
 		public readonly array $names,
@@ -37,8 +38,8 @@ final class Terms
 	}
 
 	/**
-	 * Whether the job waits in its queue to be woken. A job with a minimum hold time cannot, because nothing wakes it
-	 * when that time ends.
+	 * Whether the job waits in its queue to be woken. A job with a minimum hold time cannot be snoozed, because nothing
+	 * wakes a snoozed job when the hold ends.
 	 */
 	public function snoozes(): bool
 	{

@@ -33,7 +33,7 @@ final class TimeLimit
 	) {
 	}
 
-	/** @param mixed $timeout the job's own, as for ofTimeout() */
+	/** @param mixed $timeout the job's own timeout, as for ofTimeout() */
 	public static function ofJob(?Job $queued, mixed $timeout, WorkerTimeout $worker): self
 	{
 		if ($queued === null) {
@@ -76,7 +76,7 @@ final class TimeLimit
 		return $this->timeout > 0 ? $this->timeout / 2 : 30.0;
 	}
 
-	/** The shortest lease that outlasts the job without being renewed; 0: not known. */
+	/** Returns the shortest TTL that outlasts the job without a renewal, or 0 if no limit is known. */
 	public function wholeRun(): float
 	{
 		return max($this->timeout > 0 ? $this->timeout + 1 : 0.0, $this->redelivery);
@@ -107,10 +107,10 @@ final class TimeLimit
 	}
 
 	/**
-	 * Laravel ignores the timeout of a synchronous job, and applies that of the queued job around it.
+	 * Laravel ignores the timeout of a synchronous job, and applies the timeout of the queued job around it.
 	 *
 	 * @param mixed $own the job's own timeout, as for ofTimeout()
-	 * @param mixed $around that of the queued job, which is known
+	 * @param mixed $around the timeout of the queued job around it, which is never null
 	 */
 	private static function ofSynchronousJob(mixed $own, mixed $around, WorkerTimeout $worker): self
 	{

@@ -40,8 +40,8 @@ final class WorkReports
 	 */
 	public static function checkRefusal(Work $work, Terms $terms, string $name, float $wait): void
 	{
-		// Do not warn in a fiber, because another fiber is an ordinary rival. Nor in a test, which may hold the lock in
-		// order to play a rival.
+		// Do not warn in a fiber, because another fiber is an ordinary rival. Do not warn in a test either, because a
+		// test may hold the lock in order to play a rival.
 		$mayBeNested = $wait > 0 && $terms->limit === null && Fiber::getCurrent() === null && !Environment::isTest();
 		if ($mayBeNested && app(LiveLocks::class)->holds($name)) {
 			Reporter::log(Report::ofOwnLock($work->name()));

@@ -21,7 +21,7 @@ use RedisLock\Laravel\Writes\CallbackWatcher;
  *
  * If a once() callback calls fail() and then throws, the job is still listed as failed, but the rollback undoes what
  * failed() has written on that connection, and the failure that the job's batch has counted there. Inside a surrounding
- * transaction, it also removes the job's row from a failed_jobs table on the same connection.
+ * transaction, the rollback also removes the job's row from a failed_jobs table on the same connection.
  *
  * @internal
  */

@@ -25,8 +25,9 @@ use RedisLock\Pdo\Writes\UnfinishedException;
 final class UnfinishedWork
 {
 	/**
-	 * @param list<RunningLock> $locks all those of the work
-	 * @return Job|null the work's own entry in a queue. A run() inside a job must leave the exception to that job
+	 * @param list<RunningLock> $locks all locks of the work
+	 * @return Job|null the work's own entry in a real queue. Null for other work, such as a run() inside a job, which
+	 *        must pass the exception on to that job
 	 */
 	public static function begin(array $locks): ?Job
 	{
@@ -68,7 +69,10 @@ final class UnfinishedWork
 		self::afterCommits($db, static fn () => throw UnfinishedException::ofAbandoned($id));
 	}
 
-	/** @throws UnfinishedException at once if no middleware of ours sees the caller's end */
+	/**
+	 * @throws UnfinishedException at once if the caller has no running lock of its own, at whose end the exception
+	 *        could be thrown
+	 */
 	public static function skipped(Connection $db, ?Claim $claim, string $id, ?RecordedId $row): void
 	{
 		$cause = $row?->cause();
@@ -77,8 +81,8 @@ final class UnfinishedWork
 		}
 		$problem = UnfinishedException::of($id, $cause);
 		if ($row->unfinished === null) {
-			// Only report the problem, because the version that stored this flag promised that the flag would fail no
-			// later call.
+			// Only report the problem, because an older version has stored this flag, and promised that its flags never
+			// fail a later call.
 			rescue(static fn () => report($problem), report: false);
 			return;
 		}

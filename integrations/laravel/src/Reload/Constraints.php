@@ -38,7 +38,7 @@ final class Constraints
 		$this->models = new WeakMap();
 	}
 
-	/** @param list<string> $methods those on the stack */
+	/** @param list<string> $methods the names of the methods on the call stack */
 	public static function isLoading(array $methods): bool
 	{
 		return in_array('eagerLoadRelation', $methods, true) || in_array('getRelationshipFromMethod', $methods, true);

@@ -41,7 +41,10 @@ final class StaleSaves
 	 */
 	private const EVENTS = 'eloquent.*re*ed: ***';
 
-	/** Enough stack frames to get from a statement to the model that sends it, also through builders of its own. */
+	/**
+	 * Enough stack frames to get from a statement to the model that sends it, even if the model has its own builder
+	 * classes.
+	 */
 	private const DEPTH = 24;
 
 	/** Set by the first lock's begin(), and removed by the last lock's end(). */
@@ -106,7 +109,7 @@ final class StaleSaves
 		}
 	}
 
-	/** @param array<Model> $models those of a job from a queue, before it runs */
+	/** @param array<Model> $models the models of a queued job that has not started its work yet */
 	public static function noteQueued(array $models): void
 	{
 		foreach ($models as $model) {

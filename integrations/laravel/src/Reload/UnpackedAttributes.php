@@ -9,8 +9,8 @@ use Illuminate\Events\Dispatcher;
 
 /**
  * Updates the attributes that a model has unpacked from a JSON column, by adding new ones and removing old ones. That
- * is needed because the model's save() writes all of them back. Any other attribute that only the old or only the fresh
- * model has stays as it is, because it comes from a partial select, a join, an aggregate or the application.
+ * is needed because the model's save() writes all of them back. Any other attribute is neither added nor removed,
+ * because it comes from a partial select, a join, an aggregate or the application.
  *
  * If a related model's listeners replace a JSON column with that column's keys, the model loses its aliased attributes,
  * and gains the columns that the application did not select.
@@ -99,7 +99,8 @@ final class UnpackedAttributes
 	 * the JSON alone proves nothing, because the JSON can be a visitor's text.
 	 *
 	 * @param array<mixed> $names the attributes in question, as keys
-	 * @return array<mixed>|null null if no JSON that has changed names one of them
+	 * @return array<mixed>|null the attributes that the old JSON produces. Null if no changed JSON column mentions any
+	 *        of the names
 	 */
 	private function withOldJson(array $names): ?array
 	{

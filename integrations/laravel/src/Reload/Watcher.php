@@ -82,7 +82,10 @@ final class Watcher
 
 	private bool $beganWithRestoration = false;
 
-	/** @var array{WeakReference<object>, array-key}|null an owner that is fully recorded, and its last queued variable */
+	/**
+	 * @var array{WeakReference<object>, array-key}|null an object whose restorations are all recorded already, and the
+	 *        name of its last queued variable
+	 */
 	private ?array $recorded = null;
 
 	/** @var WeakMap<Job, true> the jobs that were still running when a watch ended. An entry goes with its job */
@@ -210,9 +213,9 @@ final class Watcher
 		$owner = $this->recorded === null ? null : $this->recorded[0]->get();
 		$variables = (array) $owner;
 		$last = $this->recorded[1] ?? 0;
-		// Check the owner's last queued variable, because Laravel assigns the variables in order. A variable without a
-		// type can be null again afterwards, so we only rely on such a variable in a job, which gets its queue entry
-		// once it is restored.
+		// Treat the owner as still being restored until its last queued variable is set, because Laravel assigns the
+		// variables in order. A variable without a type is null before that, but can also be null afterwards. So null
+		// only counts in a job that has no queue entry yet, which Laravel sets after the restoration.
 		$isRestoring = !array_key_exists($last, $variables)
 			|| ($variables[$last] === null && array_key_exists('job', $variables) && $variables['job'] === null);
 		if ($owner !== null && $isRestoring && $this->skipsLeft-- > 0) {
@@ -224,7 +227,8 @@ final class Watcher
 
 	/**
 	 * @param list<array<string, mixed>> $frames
-	 * @return bool|null whether a restoration is running, or null if it is and the frames do not reach its job
+	 * @return bool|null true if a restoration was recorded, and false if none is running. Null if one is running, but
+	 *        the frames do not reach its job
 	 */
 	private function record(array $frames, Connection $db): ?bool
 	{
@@ -288,8 +292,8 @@ final class Watcher
 			$isRestoring = $isRestoring || isset(self::RESTORING[$method]);
 		}
 		$isInMiddleware = $pipelines > $atWork;
-		// Give up after a limited number of checks, so that we do not watch for ever a job that unserializes in a loop,
-		// or the application's own handler.
+		// Give up after a limited number of checks, so that the watch also ends for a job that unserializes in a loop,
+		// and under the application's own job handler.
 		$isNeeded = $unfinished > $atWork
 			? $isRestoring || $isInMiddleware || --$this->checksLeft > 0
 			: $isRestoring && --$this->checksLeft > 0;
@@ -308,7 +312,10 @@ final class Watcher
 		return true;
 	}
 
-	/** Whether Laravel's handler has nothing left to restore. Another handler can delete the job before it begins. */
+	/**
+	 * Whether Laravel's handler has nothing left to restore. This is always false for any other handler, which may
+	 * delete the job before it restores anything.
+	 */
 	private static function isDone(Job $queued): bool
 	{
 		return $queued instanceof BaseJob && $queued->getResolvedJob() instanceof CallQueuedHandler

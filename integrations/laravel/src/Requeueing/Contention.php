@@ -48,7 +48,7 @@ final class Contention
 
 	public readonly int $refunds;
 
-	/** When the job first found its lock held, or else now. */
+	/** The Unix time at which the job first found its lock held. For a job without refunds, it is the current time. */
 	public readonly int $since;
 
 	/**
@@ -72,7 +72,7 @@ final class Contention
 	}
 
 	/**
-	 * @param array<mixed> $payload the job's
+	 * @param array<mixed> $payload the job's decoded payload
 	 * @return self|null null: the job is not in a real queue
 	 */
 	public static function of(mixed $job, int $seconds, array $payload): ?self
@@ -92,7 +92,7 @@ final class Contention
 	/**
 	 * Returns the Contention for a job without requeueFor(), or null if its queue is not supported.
 	 *
-	 * @param array<mixed>|null $payload the job's, if the caller has decoded it
+	 * @param array<mixed>|null $payload the job's payload, if the caller has decoded it
 	 */
 	public static function byDefault(mixed $job, ?array $payload = null): ?self
 	{
@@ -143,7 +143,8 @@ final class Contention
 
 	/**
 	 * @param array<string, string|list<string>> $fields to add to the payload
-	 * @return int $delay, shortened so that the job returns when its time ends
+	 * @return int $delay, shortened so that the job returns no later than end(). After end(), nothing is refunded or
+	 *        shortened
 	 */
 	public function refund(int $delay, array $fields = []): int
 	{

@@ -74,8 +74,8 @@ final class Requeue
 	/** Releases a job that has had its lock, only so that Laravel restores the job's models again. */
 	public function forCurrentModels(Contention $contention): void
 	{
-		// Use no delay the first time, unless the job can be woken, because this job is about to release the lock
-		// itself.
+		// Use no delay the first time, because this job is about to release the lock itself. A job that can be woken
+		// still gets its delay.
 		$returnsAtOnce = $contention->refunds === 0 && $this->snoozing === null;
 		$delay = $returnsAtOnce ? 0 : $this->delay($contention->job->attempts(), $contention);
 		$contention->hadLock = true;
@@ -95,10 +95,11 @@ final class Requeue
 	{
 		$isSnoozedRow = $this->snoozing !== null && $job instanceof DatabaseJob;
 		$event = match (true) {
-			// Wait until the end for these jobs. They have no delay or can be woken, and a tenant's database may still
-			// hide the queue's tables.
+			// Wait until the worker has finished with these jobs. They can return at once, because they have no delay
+			// or can be woken. Until then, a tenant's database may also hide the queue's tables.
 			$forModels, $isSnoozedRow => JobAttempted::class,
-			// Another driver's release(), or the job's own, may decide to delete or fail the job instead.
+			// Run the step at once, because another driver's release(), or the job's own, may decide to delete or fail
+			// the job instead.
 			!Contention::knows($job), $this->snoozing === null && self::overridesRelease($this->job) => null,
 			// Wait until the end, or the next worker would find the marker with which Laravel 13 detects a crash.
 			self::countsCrashes($job) => JobAttempted::class,
@@ -113,8 +114,8 @@ final class Requeue
 		}
 		JobRun::markReleased($job);
 		$postponed = static function () use ($job, $step, $isSnoozedRow): void {
-			// Skip the step if the application has called fail() or release() itself. For a snoozed row, the UPDATE
-			// checks for such a release.
+			// Skip the step if the application has called fail() or release() itself. For a snoozed row, the UPDATE in
+			// releaseInPlace() checks for such a release.
 			if (!$job->hasFailed() && ($isSnoozedRow || !QueuedJobs::hasReturned($job))) {
 				$step();
 			}

@@ -22,7 +22,9 @@ use RuntimeException;
  */
 final class SnoozedCount
 {
-	/** One step of a scan. Returns the cursor, and then the queue and the tag of each list, without the key's prefix. */
+	/**
+	 * One step of a scan. Returns the cursor, and then the queue and the tag of each list, without the key's prefix.
+	 */
 	private const SCAN = <<<'LUA'
 		local found = redis.call('SCAN', ARGV[1], 'MATCH', '*:parked:*', 'COUNT', 250)
 		local answer = {found[1]}
@@ -40,8 +42,9 @@ final class SnoozedCount
 	 * delayed jobs. A job whose delay has ended without a wake-up is still in its list, so the script checks the oldest
 	 * 1,000 entries against the delayed jobs.
 	 *
-	 * The script stops after a few hundred small entries or fewer large ones, so that Redis is not blocked. It returns
-	 * the entry at which the last list has to be continued, or 0, and then what to add to the count of each list.
+	 * The script stops after a few hundred small entries or fewer large ones, so that Redis is not blocked. Its first
+	 * result is the position at which the next call must continue the last list that it has read, or 0 if that list is
+	 * finished. Each further result is the number to add to one list's count.
 	 */
 	private const COUNT = <<<'LUA'
 		local answer, entry, budget = {0}, tonumber(ARGV[1]), 250000

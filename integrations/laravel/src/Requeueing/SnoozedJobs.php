@@ -72,7 +72,7 @@ final class SnoozedJobs
 	) {
 	}
 
-	/** @return array<string, string|list<string>> what add() needs in the job's payload */
+	/** @return array<string, string|list<string>> the payload fields that mark the job as snoozed */
 	public function fields(bool $mayBePostponed): array
 	{
 		if ($this->job instanceof RedisJob) {
@@ -81,7 +81,7 @@ final class SnoozedJobs
 			return [Contention::SNOOZED => $place];
 		}
 		// Include the row's ID. If the job is later released with an ordinary backoff, it gets another ID and more
-		// attempts, so that neither of our two texts matches its row any more.
+		// attempts, so that neither the ID nor the group in this field matches its row any more.
 		$row = "$this->tag:{$this->job->getJobId()}";
 		return [Contention::SNOOZED => $mayBePostponed ? [$row, $this->group($this->job->attempts() - 1)] : $row];
 	}
@@ -138,7 +138,7 @@ final class SnoozedJobs
 	 * For each lock, moves the job that was snoozed first to the front of the queue. If a lock is held again, none of
 	 * its jobs is woken, because it would only be snoozed again.
 	 *
-	 * @param non-empty-list<self> $locks those of one job
+	 * @param non-empty-list<self> $locks the objects for all locks of one job
 	 * @param bool $wasSnoozed whether this job has been snoozed itself. If so, other jobs may be snoozed too, even if
 	 *        the SnoozedFlag is gone
 	 */
@@ -186,7 +186,7 @@ final class SnoozedJobs
 	 * Redis again.
 	 *
 	 * @param list<self> $locks
-	 * @return array<int, self> with their keys
+	 * @return array<int, self> the flagged locks, under their keys in $locks
 	 */
 	private static function withFlag(array $locks): array
 	{
@@ -197,11 +197,11 @@ final class SnoozedJobs
 	}
 
 	/**
-	 * Returns the given locks, or none if one query for all of them finds no snoozed row. A list then needs no query
-	 * for each lock.
+	 * Returns the given locks, or none if one query for all of them finds no snoozed row. A list without snoozed jobs
+	 * then needs one query, instead of one for each lock.
 	 *
 	 * @param array<int, self> $locks
-	 * @param Closure(list<string>): array<int|string> $find gets their tags
+	 * @param Closure(list<string>): array<int|string> $find searches the rows for the tags of these locks
 	 * @return array<int, self>
 	 */
 	private static function ifAny(array $locks, Closure $find): array
@@ -209,7 +209,10 @@ final class SnoozedJobs
 		return count($locks) <= 1 || $find(array_column($locks, 'tag')) !== [] ? $locks : [];
 	}
 
-	/** @param array<int|string> $ids the rows that may be snoozed for this lock. The first one that is gets woken */
+	/**
+	 * @param array<int|string> $ids the rows that may be snoozed for this lock. The first row that really is snoozed
+	 *        for it is woken
+	 */
 	private function wakeRow(array $ids, int $now): void
 	{
 		foreach ($ids as $id) {

@@ -59,9 +59,9 @@ final class Snoozing
 	/**
 	 * @param Closure(float): ?int $acquire waits that many seconds for the lock
 	 * @param float $fullWait seconds to wait if snoozing could harm the job
-	 * @param float|null $turnWait for a list that takes its locks in order: how long it may wait in line, whoever holds
-	 *        the lock
-	 * @return int|null the fence
+	 * @param float|null $turnWait seconds that a job which takes its list in order may wait in line, even for a holder
+	 *        that would wake it. Null for other jobs
+	 * @return int|null the fencing token, or null if the lock is still busy
 	 */
 	public function acquire(Closure $acquire, float $fullWait, ?float $turnWait): ?int
 	{
@@ -77,8 +77,8 @@ final class Snoozing
 				$fence = $this->waitInLine($waitForRest, $fullWait, $turnWait);
 			}
 		} elseif ($this->history->hasRecentTimeout() && $this->isHeldLongerThan($turnWait ?? $fullWait)) {
-			// Do not wait for a long holder if a recent wait has timed out, because many locks that are held for long
-			// would cost a wait each. A holder that has only just begun is still worth a wait.
+			// Do not wait for a long holder if a recent wait has timed out, because the worker would otherwise waste a
+			// wait on each lock that is held for long. A holder that has only just begun is still worth a wait.
 			$fence = $acquire(0.0);
 		} else {
 			$fence = $acquire($this->history->lastRefused === $this->tag ? 0.0 : self::MOMENT)
@@ -132,9 +132,9 @@ final class Snoozing
 
 	/**
 	 * Waits for the lock in this worker, instead of snoozing the job. Only one worker for each lock and queue does so,
-	 * and only in two cases: the holder will not wake the job, or the job is overdue, because other waiters could keep
-	 * the lock from snoozed jobs for ever. No worker waits for a holder that has already had the lock for longer than
-	 * the wait.
+	 * and only if the holder will not wake the job, or if the job is overdue. An overdue job waits because other
+	 * waiters could otherwise keep the lock from snoozed jobs for ever. No worker waits for a holder that has already
+	 * had the lock for longer than the wait.
 	 *
 	 * @param Closure(float): ?int $acquire
 	 */

@@ -12,8 +12,9 @@ use Illuminate\Routing\Contracts\ControllerDispatcher;
  * Calls a closure between the last middleware and the controller. Laravel has no event there, but it asks the container
  * for a dispatcher. The container cannot remove a callback, so each container gets one object of this class.
  *
- * The lock's name and the tenant are confirmed before the first controller. That is too early if middleware sends an
- * internal request. A parameter that middleware removes with forgetParameter() is not confirmed at all.
+ * RouteRun uses the closure to confirm the lock's name and the tenant. The closure only runs before the first
+ * controller, which is too early if middleware sends an internal request. A parameter that middleware removes with
+ * forgetParameter() is not confirmed at all.
  *
  * @internal
  */

@@ -60,8 +60,9 @@ final class TenantSettings
 			$stores->prefix(),
 			// Ignore the login and the options, which can change when Laravel opens its own connection.
 			preg_replace('~[^/]*@|[?&](?!db=)[^&]*~', '', $servers),
-			// Compare the settings too. Our lock has already created the cache store and the Redis manager, so both
-			// ignore a change that would have taken effect without the lock, and the tenants would share one cache.
+			// Compare the settings too. Our lock has already created the cache store and the Redis manager, which
+			// ignore later changes of their settings. Such a change would have worked without the lock, but now the
+			// tenants would share one cache.
 			(array) config("cache.stores.$name") + ['prefix' => config('cache.prefix')],
 			config('database.redis'),
 		];

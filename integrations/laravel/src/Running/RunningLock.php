@@ -75,9 +75,9 @@ final class RunningLock
 	public array $readClauses = [];
 
 	/**
-	 * @param int|null $limit that of atMost()
+	 * @param int|null $limit the number of holders that atMost() allows, or null for an exclusive lock
 	 * @param object|null $holder the job, or the Work of a callback. Null for a lock that a test has made up
-	 * @param string|null $prefix with $tenant, as for a Claim
+	 * @param string|null $prefix passed on to the lock's Claim, like $tenant
 	 * @param bool $isFencedByDefault the work has not asked for fenced writes, so the table may be missing
 	 */
 	public function __construct(

@@ -14,8 +14,8 @@ use RedisLock\Laravel\Cache\TaskLease;
 use RedisLock\Laravel\Support\Environment;
 
 /**
- * Reports the tasks to which the setting redislock.task_lease cannot be applied. Each method assumes that the setting
- * is on, and returns null if the setting does apply.
+ * Reports the tasks to which the setting redislock.task_lease cannot be applied. Only all() checks that the setting is
+ * on. The other methods assume that it is, and return null if the setting does apply.
  *
  * @internal
  */

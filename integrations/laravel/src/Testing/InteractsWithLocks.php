@@ -51,8 +51,8 @@ trait InteractsWithLocks
 		});
 		$failure = $takeover->failure();
 		if ($failure !== null) {
-			// Look the store up again, so that its exception names the cause. The worker and the kernel catch the error
-			// of a lock that cannot be created.
+			// Create the lock again, so that the test sees the exception if the lock cannot be created. The worker or
+			// the kernel may have caught that exception the first time.
 			$stores = app(LockStores::class);
 			$stores->fenced($stores->find($store), $store, $name, lease: 30.0);
 		}

@@ -103,7 +103,10 @@ abstract class DispatchLock
 		$this->pushBegan = true;
 	}
 
-	/** @return array<string, mixed> what the job's payload gets. It has the owner, by which the job can be found */
+	/**
+	 * @return array<string, mixed> the fields to add to the job's payload. They contain the owner token, by which the
+	 *        job can be found in its queue
+	 */
 	abstract public function payload(): array;
 
 	/**
