@@ -108,7 +108,7 @@ final class SettingChecks
 	}
 
 	/**
-	 * PHP cannot list the names in its configuration, so this reads the files.
+	 * Searches the ini files for setting names that look like ours, because PHP cannot list unknown settings.
 	 *
 	 * @return list<string>
 	 */

@@ -57,7 +57,8 @@ final class SessionLock
 			);
 		}
 		if ($maxWaiters > 0) {
-			// A quorum has no semaphores. That must not first show when two requests meet.
+			// Try to create a semaphore now, because a quorum has none. The error would otherwise only appear when two
+			// requests compete for a session.
 			try {
 				$client->semaphore('session', $maxWaiters);
 			} catch (ValueError $error) {
@@ -73,7 +74,7 @@ final class SessionLock
 
 	public function __destruct()
 	{
-		// PHP may save an open session after the destructors.
+		// Keep the lock of an open session, because PHP may save the session after the destructors have run.
 		if (session_status() !== PHP_SESSION_ACTIVE) {
 			$this->release();
 		}
@@ -112,7 +113,8 @@ final class SessionLock
 		try {
 			return $this->renew($this->lock);
 		} catch (FailureException $failure) {
-			// An UncertainException would suggest that the session may have been saved.
+			// Throw a ConnectionException, because an UncertainException would suggest that the session may have been
+			// saved.
 			$message = "The session was not saved: its lock could not be checked: " . self::reason($failure);
 			$this->tolerate($this->failOpen ? $failure : new ConnectionException($message, 0, $failure));
 			return true;
@@ -128,7 +130,8 @@ final class SessionLock
 	 * Acquires the lock again before a logout, if it was lost. Otherwise the request that has taken the lock over would
 	 * write the session back after the logout.
 	 *
-	 * @return bool whether the lock was lost. It is held again then, unless the wait ran out or Redis failed
+	 * @return bool whether the lock was lost. If so, the lock is now held again, unless the wait ran out or Redis
+	 *        failed
 	 */
 	public function regain(#[SensitiveParameter] string $id): bool
 	{
@@ -139,7 +142,7 @@ final class SessionLock
 				$this->acquire($id);
 			}
 		} catch (RedisLockException) {
-			// The logout happens anyway.
+			// Ignore the error, because the logout must happen even without the lock.
 		}
 		return $wasLost;
 	}
@@ -168,7 +171,8 @@ final class SessionLock
 		try {
 			$mark->acquire();
 		} catch (RedisLockException) {
-			// The logout has happened. Without the mark, the waiters see an empty session.
+			// Ignore the error, because the logout has already happened. Without the mark, the waiters see an empty
+			// session.
 		}
 	}
 
@@ -210,7 +214,7 @@ final class SessionLock
 
 	private function waitFor(Mutex $lock, string $name): void
 	{
-		// The permit is returned when this method ends.
+		// Keep the permit in a variable, so that it is only released when this method ends.
 		$permit = $this->maxWaiters === null ? null : $this->takePermit($name, $this->maxWaiters);
 		if ($lock->acquire($this->wait) === null) {
 			throw new SessionBusyException(
@@ -249,11 +253,15 @@ final class SessionLock
 			throw $failure;
 		}
 		$this->isBypassed = true;
-		// Not a warning: an error handler could turn that into the exception that the user has opted out of.
+		// Log instead of raising a warning. An error handler could turn a warning into an exception, which failOpen is
+		// meant to prevent.
 		error_log('redislock/session: the request continues without a session lock: ' . self::reason($failure));
 	}
 
-	/** The message may quote a server or a setting, and must not add lines or terminal escapes to a log. */
+	/**
+	 * Returns the failure's message without control characters. The message may quote a server or a setting, and must
+	 * not add lines or terminal escapes to a log.
+	 */
 	private static function reason(FailureException $failure): string
 	{
 		return (string) preg_replace('/[\x00-\x1f\x7f]/', '?', $failure->getMessage());

@@ -20,7 +20,10 @@ final class UncommittedJobs
 	/** The most jobs to track, because each costs a query after a rollback. Any further jobs keep their locks. */
 	private const MOST = 1000;
 
-	/** @var WeakMap<Connection, list<array{int, DispatchLock}>> each with the level of the transaction that has its row */
+	/**
+	 * @var WeakMap<Connection, list<array{int, DispatchLock}>> each job, with the level of the transaction that has
+	 *        stored it
+	 */
 	private WeakMap $jobs;
 
 	public function __construct()

@@ -15,18 +15,18 @@ use Throwable;
 
 /**
  * Wraps an afterRollBack() callback of the application. Once the fence has rejected the job, the callback runs at most
- * once, and its exception is only reported, because the job fails for the rejection anyway. Until then, the callback
- * behaves as it does without us, unless a failing once() has asked for the callback's exception.
+ * once, and its exception is only reported, because the job fails for the rejection anyway. Without a rejection, the
+ * callback behaves as usual, except that a failing once() catches its exception through catchAbove().
  *
  * Laravel only forgets a transaction after all its rollback callbacks have returned. After an exception, it would run
  * them again at the next rollback, outside the fence, and the afterCommit() callbacks at the next commit.
  *
- * Such a callback must therefore neither throw nor begin a transaction on the same connection. The repeated callbacks
- * can run after the job, where they can end the worker. We cannot prevent a second run after a deadlock or on an
- * unfenced connection. Inside a caller's transaction, a callback can also run after the job, or not at all.
+ * A rollback callback must therefore neither throw nor begin a transaction on the same connection. The repeated
+ * callbacks can run after the job, where they can end the worker. We cannot prevent a second run after a deadlock or on
+ * an unfenced connection. Inside a caller's transaction, a callback can also run after the job, or not at all.
  *
- * A failing once() runs each of its own rollback callbacks once. It throws the first one's exception, unless its commit
- * has failed or the caller's transaction has ended.
+ * A failing once() runs each of its own rollback callbacks once. If any of them throw, once() throws the first of those
+ * exceptions, unless its commit has failed or the caller's transaction has ended.
  *
  * @internal
  */
@@ -86,7 +86,7 @@ final class RollbackCallback
 	/**
 	 * Ends the transactions of a rejected job. Call this while the fence still applies to their callbacks.
 	 *
-	 * @param array<string, int> $levels from before the job
+	 * @param array<string, int> $levels each connection's transaction level before the job
 	 * @param bool $wasAnyPending whether a transaction was pending before the job. If not, any transaction that Laravel
 	 *        has failed to forget is the job's too
 	 */
@@ -106,8 +106,8 @@ final class RollbackCallback
 
 	public function __invoke(): void
 	{
-		// Do not run a second time after a rejection. Laravel also starts the callbacks again if one of them has a
-		// transaction that is rejected.
+		// Do not run a second time after a rejection. Laravel runs the callbacks again if one of them begins a
+		// transaction that the fence rejects.
 		if ($this->hasBegun && self::isRejected()) {
 			return;
 		}

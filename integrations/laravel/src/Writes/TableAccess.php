@@ -22,8 +22,8 @@ use ReflectionMethod;
  * too late: it may come after a payment, which each retry would then repeat.
  *
  * On PostgreSQL with PHP 8.5 or newer, our query could discard rows that the caller is streaming. Inside the caller's
- * transaction, each process therefore asks once in a new session. If that session cannot write to the table, and the
- * connection is configured to stream, the job is refused.
+ * transaction, each process therefore checks the table once through a new session. If that session cannot write to the
+ * table, and the connection is configured to stream, the job is refused.
  *
  * @internal
  */
@@ -68,7 +68,7 @@ final class TableAccess
 
 	/**
 	 * @param (Closure(): bool)|null $isUsableElsewhere whether another session can write to the table
-	 * @return bool false if it cannot tell now
+	 * @return bool true if the table is usable, and false if it cannot be checked now
 	 */
 	private static function check(Connection $db, bool $isByDefault, ?Closure $isUsableElsewhere = null): bool
 	{

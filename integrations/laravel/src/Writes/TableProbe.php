@@ -12,8 +12,8 @@ use RedisLock\Pdo\Table\RawConnection;
 /**
  * Tries the fence table with a write that changes no row.
  *
- * If Laravel has not connected yet, the probe opens and closes a session of its own, because the job may still change
- * the connection's settings.
+ * If Laravel has not connected yet, TableAccess first runs this probe in a separate session, because the job may still
+ * change the connection's settings.
  *
  * @internal
  */

@@ -30,7 +30,7 @@ use ValueError;
  */
 final class Diagnosis
 {
-	/** No index finds a mark, and a table can have many millions of ids. */
+	/** Limits the search for unfinished IDs, because no index covers the flag, and a table can have millions of IDs. */
 	private const IDS_TO_READ = 100_000;
 
 	private const LOCKS_TO_NAME = 10;
@@ -72,7 +72,8 @@ final class Diagnosis
 		$results = [];
 		try {
 			if ($dialect->hasRowSecurity($pdo, forThisRole: true)) {
-				// Even where the probe passes, a policy may hide the floor, or keep old rows from the clean-up.
+				// Warn even if the probe passes, because a policy may hide the floor's row, or hide old rows from the
+				// clean-up.
 				$what = "row-level security applies to $table, but fencing needs access to all of its rows";
 				$results[] = ['warning', 'row-security', $what, sprintf(FenceReader::ROW_SECURITY, $table)];
 			}
@@ -106,8 +107,8 @@ final class Diagnosis
 	/** @return list<Result> */
 	private function proxy(PDO $pdo, Dialect $dialect): array
 	{
-		// Pgpool-II may have chosen the primary for this session, and a replica for the next.
-		// Without that proxy, PostgreSQL logs our question as a syntax error at PGPOOL, which does no harm.
+		// Also ask for Pgpool-II's setting, because the proxy may choose the primary for this session and a replica for
+		// the next. Without Pgpool-II, PostgreSQL logs that query as a harmless syntax error at PGPOOL.
 		if (!$dialect->route($pdo)->readsReplica && !$dialect->isOnInProxy($pdo, 'load_balance_mode')) {
 			return [];
 		}
@@ -216,7 +217,7 @@ final class Diagnosis
 		}
 	}
 
-	/** Trying the table covers its columns, its key, its engine and the user's rights alike. */
+	/** Writes a test row and rolls it back. This checks the table's columns, key and engine, and the user's rights. */
 	private static function probe(PDO $pdo, Dialect $dialect): void
 	{
 		$resource = 'redislock-doctor:' . bin2hex(random_bytes(8));

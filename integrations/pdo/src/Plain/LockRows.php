@@ -9,8 +9,9 @@ use RedisLock\Pdo\Table\ClaimTransaction;
 use RedisLock\Pdo\Table\RawConnection;
 
 /**
- * The fence rows of the locks of one call of Fenced. Unlike LockRow, this class knows neither tenants nor older rows.
- * Each step is one statement for all the rows, and locks them in the order of Claim::sorted().
+ * The fence rows of the locks of one call of Fenced. Unlike LockRow, this class supports neither tenant tags nor the
+ * rows of Claim::olderResources(). Each step is one statement for all the rows, and locks them in the order of
+ * Claim::sorted().
  *
  * @internal
  */
@@ -30,9 +31,10 @@ final class LockRows
 	/**
 	 * Records the fencing tokens in a transaction of its own, which shuts out earlier holders.
 	 *
-	 * @param bool $chains the next transaction begins with this one's end. Never with a replica
+	 * @param bool $chains whether the claim's commit begins the next transaction. Must be false with a replica
 	 * @param list<string> $then statements that follow, in the same message unless a replica must catch up first
-	 * @param bool $hasBegun an empty transaction is open. On MariaDB, a new one would lack its SET TRANSACTION
+	 * @param bool $hasBegun whether an empty transaction is already open. The claim then uses it, because a new
+	 *        transaction on MariaDB would lose the caller's SET TRANSACTION
 	 */
 	public function claim(bool $chains, array $then = [], bool $hasBegun = false): void
 	{

@@ -14,11 +14,11 @@ use WeakMap;
 /**
  * The transaction that a test opens around its code, and rolls back afterwards. Only calls with fake locks may join it.
  *
- * A Wrapper without a level closure has the level 0, so a test with that Wrapper also accepts a call inside the layer's
- * further transactions.
+ * A Wrapper without a level closure always reports level 0. With such a Wrapper, a call is therefore accepted even
+ * inside a nested transaction that the code under test has begun.
  *
  * On any connection, a commit in the callback saves the test's data for good, and is only reported afterwards. On
- * mysqli, a further begin_transaction() saves that data too, and is not noticed.
+ * mysqli, a second begin_transaction() saves that data too, and we do not notice it.
  *
  * @internal
  */

@@ -14,8 +14,8 @@ use RedisLock\Pdo\Sql\Sql;
  *
  * Each claim, including FenceGuard::claim(), therefore waits until an ordinary read can see it. A claim inside a
  * caller's transaction does not wait, because by default Pgpool-II sends the rest of a transaction to the primary after
- * a write. Each statement is sent separately, and our own queries about the transaction get Pgpool-II's comment against
- * load balancing.
+ * a write. Each statement is sent separately, and our own queries about the transaction carry the comment NO LOAD
+ * BALANCE, so that Pgpool-II sends them to the primary.
  *
  * @internal
  */
@@ -37,7 +37,7 @@ final class Replica
 	}
 
 	/**
-	 * @param array<array-key, int> $fences those of a RowGroup, by resource
+	 * @param array<array-key, int> $fences the fencing tokens to wait for, by resource
 	 * @throws CannotFenceException if reads would not see the claims
 	 */
 	public function await(PDO $pdo, array $fences): void

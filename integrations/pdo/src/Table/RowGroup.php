@@ -117,7 +117,10 @@ final class RowGroup
 			&& $claim->resource !== $previous->resource;
 	}
 
-	/** @return array<array-key, int> the lowest token by older row, which claims with other prefixes may share */
+	/**
+	 * @return array<array-key, int> the lowest token of the claims for each older row. Claims with different prefixes
+	 *        may share such a row
+	 */
 	private function olderFences(): array
 	{
 		$fences = [];

@@ -7,9 +7,9 @@ namespace RedisLock\Pdo\Table;
  * The flag of an ID that was committed although its work may be unfinished. This is stored data. It replaces the nonce
  * in the "checks" column. The value -4 is taken by RecordedId.
  *
- * The Laravel package sets it if the callback releases or fails its job, if work that the callback has scheduled for
- * after the commit throws, or if an exception in the callback becomes a response. It also sets it if the callback
- * throws after a write on another connection, because that write stays, and a retry would repeat it.
+ * The Laravel package sets the flag if the callback releases or fails its job, if work that the callback has scheduled
+ * for after the commit throws, or if an exception in the callback becomes a response. The package also sets the flag if
+ * the callback throws after a write on another connection, because that write stays, and a retry would repeat it.
  *
  * @internal
  */
@@ -19,7 +19,10 @@ enum Unfinished: int
 	case Failed = -2;
 	case AfterCommit = -3;
 
-	/** It is never stored, because it follows from the ID. Refusing the first call could repeat a payment instead. */
+	/**
+	 * The ID lacks a value after its prefix, as in "payment:". This flag is derived from the ID, and never stored. The
+	 * first call with such an ID is allowed, because refusing it could make a retry repeat a payment.
+	 */
 	case OnlyPrefix = PHP_INT_MIN + 1;
 
 	public const STORED = [self::Released, self::Failed, self::AfterCommit];

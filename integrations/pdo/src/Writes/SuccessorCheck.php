@@ -16,10 +16,12 @@ use RedisLock\Pdo\Table\LockRow;
 
 /**
  * Asks the fence tables whether a newer holder has recorded its token, for a job that has lost its lock. The answer
- * only stops that job before its next outside effect. Its commits are checked either way, so a failure counts as "no".
+ * only serves to stop that job before its next side effect outside the database. A failed query counts as "no", because
+ * the job's commits are checked either way.
  *
- * It never reads inside the job's transaction, where it would see an old snapshot, or take the snapshot too early.
- * On MySQL it never uses the job's session, because a query would replace its FOUND_ROWS() and its last insert ID.
+ * This class never reads inside the job's transaction, where it would see an old snapshot, or take the snapshot too
+ * early. On MySQL it never uses the job's session, because a query would replace its FOUND_ROWS() and its last insert
+ * ID.
  *
  * @internal
  */
@@ -29,7 +31,7 @@ final class SuccessorCheck
 	private ArrayObject $sessions;
 
 	/**
-	 * @param list<string> $connections those that the job fences
+	 * @param list<string> $connections the names of the connections that the job fences
 	 * @param Closure(string): array{PDO, string} $connect opens a session that is not persistent, and returns it with
 	 *        the name of its fence table. SQLite must not wait for a busy database, because the job itself may have
 	 *        locked it

@@ -21,7 +21,10 @@ final class FailureTransports
 	public const REMEDY = 'Set framework.messenger.failure_transport. If your broker keeps rejected messages itself, '
 		. 'set redislock.fence_writes to true instead.';
 
-	/** @param Settings $unprotected the DSN of each transport that neither has nor is a failure transport, by name */
+	/**
+	 * @param Settings $unprotected the DSNs of the transports without a failure transport, by name. The failure
+	 *        transports themselves are left out
+	 */
 	public function __construct(private readonly Settings $unprotected)
 	{
 	}

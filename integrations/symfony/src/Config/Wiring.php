@@ -15,9 +15,10 @@ final class Wiring
 	 * @param Settings $resources what each resource of framework.lock names: a DSN, "redislock" or a service's class
 	 * @param bool $clientMayChange the Client service may differ from one use to the next, as it does between tenants
 	 * @param bool $usesStore a service other than those resources asks for the bundle's LockFactory or LockStore
-	 * @param bool $locksMessages the bundle's middleware exists, or one that the application has built
+	 * @param bool $locksMessages a locking middleware exists, either the bundle's or one that the application has built
 	 * @param list<class-string> $messages the known classes of messages that name a lock
-	 * @param bool $takesLocks a message has a lock, or a service asks for Fenced. Once needs no Redis
+	 * @param bool $takesLocks a message has a lock, or a service asks for Fenced. The Once service does not count,
+	 *        because it needs no Redis
 	 * @param bool $isDebug the kernel is in debug mode, as it is in development and in tests
 	 * @param list<'servers'|'prefix'> $clientOmits the arguments that the Client service leaves to php.ini
 	 */

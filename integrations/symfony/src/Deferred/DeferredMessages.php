@@ -20,9 +20,10 @@ use Symfony\Component\Messenger\Middleware\StackInterface;
 use Throwable;
 
 /**
- * Decides which deferred messages of a run() callback outlive its exception. run() has no transaction, so part of its
- * work may be committed. A message counts as announcing what was pending at its dispatch, or else what was written
- * before it. If there was neither, it announces the first write.
+ * Decides which deferred messages are still sent after a run() callback throws. run() has no transaction, so part of
+ * its work may be committed. A message is sent if the work that it announces was committed. We assume that it announces
+ * the changes that were pending at its dispatch, or else the writes before its dispatch. If there were neither, it
+ * announces the first write after its dispatch.
  *
  * Any flush in a catch block counts as the commit of the pending changes, even after refresh() or clear(). If the
  * exception also ends a handler, Messenger drops the message. A message that was dispatched in a transaction of an
@@ -37,13 +38,16 @@ final class DeferredMessages
 
 	private int $running = 0;
 
-	/** @var list<AnnouncedWork> until the outermost callback ends, as are the next three */
+	/**
+	 * @var list<AnnouncedWork> the work of each message. This and the next three properties are cleared when the
+	 *        outermost callback ends
+	 */
 	private array $all = [];
 
-	/** @var array<int, list<AnnouncedWork>> those that await a flush, by unit of work */
+	/** @var array<int, list<AnnouncedWork>> the work that awaits a flush, by Doctrine's unit of work */
 	private array $unflushed = [];
 
-	/** @var list<AnnouncedWork> those that await the first write, and no flush */
+	/** @var list<AnnouncedWork> the work that awaits the first write, and no flush */
 	private array $idle = [];
 
 	/** @var array<int, int> how many entities were searched since the last flush, by unit of work */
@@ -53,11 +57,14 @@ final class DeferredMessages
 	{
 	}
 
-	/** Returns the exception of a call of run(), because Symfony would drop its whole queue if it saw one. */
+	/**
+	 * Calls $run, and returns its exception instead of throwing it. Symfony would drop all deferred messages if it saw
+	 * the exception.
+	 */
 	public function attempt(Closure $run): ?Throwable
 	{
 		foreach ($this->databases->managers as $manager) {
-			// It is never removed, because Symfony's event manager crashes if a nested flush removes a listener.
+			// Never remove this listener, because Symfony's event manager crashes if a nested flush removes a listener.
 			$manager->getEventManager()->addEventListener([Events::preFlush, Events::postFlush], $this);
 		}
 		$first = count($this->all);
@@ -69,7 +76,7 @@ final class DeferredMessages
 			foreach (array_slice($this->all, $first) as $work) {
 				$work->fail();
 				if ($work->idleClaims !== null) {
-					// The first write may be in a transaction that is still open.
+					// Wait for open transactions too, because the first write may be in one of them.
 					$this->awaitCommits($work);
 				}
 			}
@@ -106,7 +113,7 @@ final class DeferredMessages
 			$work->mayBeAnnounced() ? $stack->next()->handle($due, $stack) : $due);
 	}
 
-	/** A flush hides its changes from a search before it has saved them. */
+	/** Makes a dispatch during the flush assume a change, because a search cannot see the changes being flushed. */
 	public function preFlush(PreFlushEventArgs $event): void
 	{
 		if ($this->running > 0) {
@@ -150,7 +157,7 @@ final class DeferredMessages
 				$this->listenersOf($name)->add($key, $work->endTransaction(...));
 			}
 		}
-		// A connection that is not fenced does not report its commit.
+		// Treat the work as lost if an unfenced connection is in a transaction, because we cannot see its commit.
 		$work->isLost = $work->isLost || $open !== [];
 	}
 

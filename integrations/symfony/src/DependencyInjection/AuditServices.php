@@ -24,8 +24,8 @@ use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
 use Symfony\Component\Messenger\Event\WorkerStartedEvent;
 
 /**
- * Registers the services that check the configuration at run time. The checks report to a lazy logger. They start with
- * the first lock, so the bundle's other services get their client from here.
+ * Registers the services that check the configuration at run time. The checks report to a lazy logger. The bundle's
+ * other services get their client through self::CLIENT, so that the checks start with the first lock.
  *
  * @internal
  */
@@ -40,7 +40,7 @@ final class AuditServices
 	 */
 	public const LOGGER = '.redislock.lazy_logger';
 
-	/** @param array<string, mixed> $config with a service argument for each duration */
+	/** @param array<string, mixed> $config the bundle's configuration, in which each duration is a service argument */
 	public static function load(array $config, ContainerBuilder $container): void
 	{
 		$container->setDefinition(Settings::class, Settings::define($container, 'setting', self::flatten($config)));
