@@ -50,6 +50,7 @@ $set = fn (array $settings, mixed $lock = 'redislock') => ['redislock' => $setti
 $messenger = fn (array $settings) => $set(['messenger' => $settings]);
 $service = fn (string $class, string ...$tags) => (new Definition($class))->setTags(array_fill_keys($tags, [[]]));
 $ownClient = fn (mixed ...$arguments) => ['services' => [Client::class => new Definition(Client::class, $arguments)]];
+$tenantsClient = ['services' => [Client::class => (new Definition(Client::class, ['{url}', '']))->setShared(false)]];
 $known = fn (string $class) => ['services' => [$class => $service($class)->setAutowired(true)]];
 $semaphores = ['aliases' => ['semaphores' => 'redislock.semaphore_store']];
 $connection = ['connect_timeout' => 7, 'timeout' => 20, 'retry_for' => 30];
@@ -220,6 +221,9 @@ $table = [
 		'an own client' => $ifExtension(Row::reported($ownClient('{url}?db=1', ''), $lock, 'ignores redislock.dsn')),
 		'an own client, in a test' => $ifExtension(
 			Row::reported($set(['dsn' => 'in-memory']) + $ownClient('{url}', ''), $lock, 'ignores redislock.dsn'),
+		),
+		"a tenant's client, in a test" => $ifExtension(
+			Row::reported($set(['dsn' => 'in-memory']) + $tenantsClient, $lock, 'ignores redislock.dsn'),
 		),
 		// Nothing connects to these addresses.
 		'an own client on localhost' => Row::applied(
