@@ -83,8 +83,9 @@ final class Watcher
 	private bool $beganWithRestoration = false;
 
 	/**
-	 * @var array{WeakReference<object>, array-key}|null an object whose restorations are all recorded already, and the
-	 *        name of its last queued variable
+	 * @var array{WeakReference<object>, array-key}|null an object that Laravel is restoring and whose models are all
+	 *        recorded already, and the name of the last property into which Laravel will restore a model or a
+	 *        collection
 	 */
 	private ?array $recorded = null;
 

@@ -47,7 +47,8 @@ final class BeforeController
 	private function call(): void
 	{
 		$this->pending?->__invoke();
-		// Only forget a check that has passed, because middleware may call its $next again after a failure.
+		// Clear the check only after it has returned. If it throws, it must stay pending, because middleware may catch
+		// the failure and call $next again.
 		$this->pending = null;
 	}
 }

@@ -34,7 +34,10 @@ final class RollbackCallback
 {
 	private bool $hasBegun = false;
 
-	/** @var (Closure(Throwable): void)|null gets the callback's exception instead of Laravel */
+	/**
+	 * @var (Closure(Throwable): void)|null if set, the callback's exception is passed to this closure instead of being
+	 *        thrown to Laravel
+	 */
 	private ?Closure $onFailure = null;
 
 	private function __construct(private readonly Closure $callback)

@@ -15,9 +15,10 @@ use RedisLock\Pdo\Dialect\TenantTag;
  * The statements for such a holder have a long form and a much cheaper short form. If the short check passes, the long
  * check would pass too. If it fails, only the long form can tell a successor from another tenant.
  *
- * A tenant's claim in its own transaction first tries the short form, which only raises a row that has the tenant's
- * tag, and then checks for exactly its token. MySQL and SQLite do the same for the check at the commit. On PostgreSQL,
- * that check always has the long form, because a failed statement would abort the job's transaction.
+ * A tenant's claim that runs in a separate transaction tries the short form first. That form only raises the token of a
+ * row that has the tenant's tag, and then checks that the row has exactly the holder's token. On MySQL and SQLite, the
+ * check at the job's commit also tries the short form first. On PostgreSQL, the check at the commit always has the long
+ * form, because a failed statement would abort the job's transaction.
  *
  * If the short form fails and the long form succeeds, as when the row has another tag or none, the connection only uses
  * the long form from then on. PostgreSQL logs that one failure.

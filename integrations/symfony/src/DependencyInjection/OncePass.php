@@ -42,7 +42,8 @@ final class OncePass implements CompilerPassInterface
 			if ($isListed) {
 				$middleware->addMethodCall('allowFencing', [$name, Arguments::get($databases, 'unfencedTables')]);
 			}
-			// On a connection that is not listed, the middleware only detects the writes that once() refuses.
+			// Add the middleware unless the connection already has it. If the connection is not among the names of
+			// Databases, the middleware fences nothing, and only detects the writes that once() refuses.
 			if (!$container->has($isListed ? "redislock.fenced_writes.$name" : DbalMiddleware::class)) {
 				$configuration = $container->findDefinition("doctrine.dbal.{$name}_connection.configuration");
 				$others = array_column($configuration->getMethodCalls(), 1, 0)['setMiddlewares'][0] ?? [];

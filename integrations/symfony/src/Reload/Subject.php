@@ -59,7 +59,10 @@ final class Subject
 		return false;
 	}
 
-	/** @return Closure(): ?Claim the work's claim, until that work has ended. It does not keep the message alive */
+	/**
+	 * @return Closure(): ?Claim returns the work's claim while the work runs, and null afterwards. The closure holds no
+	 *        reference to the message
+	 */
 	public function watchClaim(): Closure
 	{
 		$connection = $this->connection;
