@@ -50,10 +50,11 @@ final class Context
 		$this->keys = new Keys($this->prefix);
 		$told = $prefix ?? $arguments->value('servers') ?? $arguments->value('servers-file')
 			?? self::environment('REDISLOCK_SERVERS');
+		// Look silently, because open_basedir may hide this folder, and cron would mail the warning after each run.
 		$this->console = match (true) {
 			getenv('REDISLOCK_CONSOLE') !== false => null,
-			is_dir('vendor/redislock/laravel') => 'php artisan',
-			is_dir('vendor/redislock/symfony') => 'php bin/console',
+			@is_dir('vendor/redislock/laravel') => 'php artisan',
+			@is_dir('vendor/redislock/symfony') => 'php bin/console',
 			default => null,
 		};
 		$this->hint = $this->console === null || $told !== null
