@@ -94,7 +94,7 @@ final class InspectTest extends ContendedQueueTestCase
 
 	private function snoozed(string $name): int
 	{
-		return json_decode($this->inspect($name, '--json'))->snoozed;
+		return json_decode($this->inspect($name, '--json'))->parked;
 	}
 
 	private function inspect(string $name, string ...$options): string
