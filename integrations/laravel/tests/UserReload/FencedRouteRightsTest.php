@@ -132,19 +132,27 @@ final class FencedRouteRightsTest extends RouteTestCase
 		$client = $this->store()->client();
 		$busy = $client->lock('b', 600);
 		$busy->acquire();
-		$seen = [];
-		// Each attempt asks for the cache. The other holder leaves once the request has let go of its first lock.
-		$this->app->beforeResolving('cache', static function () use ($client, $busy, &$seen): void {
-			$isHeld = $client->inspect('a')['held'];
-			if (end($seen) !== $isHeld || $seen === []) {
-				$seen[] = $isHeld;
+		$seen = null;
+		// The other holder leaves once the request waits for it. A fencing token shows that the request has had "a".
+		$wasAsync = pcntl_async_signals(true);
+		pcntl_signal(SIGALRM, static function () use ($client, $busy, &$seen): void {
+			if (!$client->inspect('b')['waiters']) {
+				pcntl_alarm(1);
+				return;
 			}
-			if (count($seen) === 3 && $busy->isHeld()) {
-				$busy->release();
-			}
+			$first = $client->inspect('a');
+			$seen = ['was held' => $first['fence'] > 0, 'is held' => $first['held']];
+			$busy->release();
 		});
-		$this->postJson('/')->assertOk();
-		$this->assertSame([false, true, false], array_slice($seen, 0, 3));
+		pcntl_alarm(1);
+		try {
+			$this->postJson('/')->assertOk();
+		} finally {
+			pcntl_alarm(0);
+			pcntl_signal(SIGALRM, SIG_DFL);
+			pcntl_async_signals($wasAsync);
+		}
+		$this->assertSame(['was held' => true, 'is held' => false], $seen);
 	}
 }
 
