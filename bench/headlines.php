@@ -14,11 +14,12 @@ final class Headlines
 		['lock' => $lock, 'local lock' => $local, 'hand-over' => $handOver] = self::$seconds;
 		$ms = static fn (float $seconds): string => number_format($seconds * 1e3, $seconds < 0.01 ? 2 : 0) . ' ms';
 		$us = static fn (float $seconds): string => number_format($seconds * 1e6) . ' µs';
+		$plain = 'phpredis by hand';
 		$text = <<<TEXT
 
 			- With Redis 1 ms away, acquiring and releasing a lock takes {$ms($lock['redislock'])},
-			  including its fencing token. A plain `SET NX` lock takes {$ms($lock['phpredis by hand'])}.
-			  With a local Redis, ours takes {$us($local['redislock'])}, and the plain one {$us($local['phpredis by hand'])}.
+			  including its fencing token. A plain `SET NX` lock takes {$ms($lock[$plain])}.
+			  With a local Redis, ours takes {$us($local['redislock'])}, and the plain one {$us($local[$plain])}.
 			- With a local Redis, a released lock reaches the next waiter in {$ms($handOver['redislock'])}.
 			  Laravel's lock needs {$ms($handOver['Laravel, waiting'])}, and Symfony's {$ms($handOver['Symfony'])}.
 

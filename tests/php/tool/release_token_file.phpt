@@ -37,7 +37,8 @@ foreach ($refused as [$file, $cause]) {
 	[$status, $message] = $release('a1', $file);
 	check($status === 64 && str_contains($message, $cause), $cause, message: $message);
 }
-foreach (['/dev/zero' => 'longer than 1 MiB', __DIR__ => 'Is a directory', '' => 'name of the file is empty'] as $path => $cause) {
+$unusable = ['/dev/zero' => 'longer than 1 MiB', __DIR__ => 'Is a directory', '' => 'name of the file is empty'];
+foreach ($unusable as $path => $cause) {
 	$ran = tool(['release', 'job', '--token-file', $path]);
 	check($ran['status'] === 64 && str_contains($ran['err'], $cause), $cause, ran: $ran);
 }
